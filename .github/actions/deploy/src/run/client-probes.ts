@@ -10,6 +10,7 @@ import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
 import type { ClientEndpoint } from '../remote/starrocks/live/probes.ts';
 import { authenticateAtFe, isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
 import { BACKEND_PROBE_SQL, FE_PROBE_SQL, LEADER_PROBE_SQL } from '../remote/starrocks/probe-statements.ts';
+import { connectToFirstReachable } from '../remote/starrocks/retry.ts';
 import { ANSWERED_BY_LEADER } from '../remote/starrocks/session-variables.ts';
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
 import { SqlSession } from '../remote/starrocks/sql-session.ts';
@@ -169,23 +170,15 @@ export class ClientProbes {
  * global variables, because their time limits decide whether a slow FE fails the query.
  * @returns the error at the last proxy; null if one has answered
  */
-async function tryAsNewClient({ proxies, user, password }: ProbesOptions): Promise<string | null> {
-  let lastError: unknown;
-  for (const { connect } of proxies) {
-    try {
-      const { sql } = await authenticateAtFe({ connect, user, password, timeoutMs: NEW_CLIENT_ANSWER_MS });
-      try {
-        await sql.query(FE_PROBE_SQL);
-        return null;
-      } finally {
-        sql.close();
-      }
-    } catch (error) {
-      if (isPasswordError(error)) return null;
-      lastError = error;
-    }
-  }
-  return errorHeadline(lastError);
+function tryAsNewClient({ proxies, user, password }: ProbesOptions): Promise<string | null> {
+  const ask = async ({ connect }: ClientEndpoint): Promise<void> => {
+    const { sql } = await authenticateAtFe({ connect, user, password, timeoutMs: NEW_CLIENT_ANSWER_MS });
+    await sql.query(FE_PROBE_SQL).finally(() => sql.close());
+  };
+  return connectToFirstReachable(proxies, ask, isPasswordError).then(
+    () => null,
+    error => (isPasswordError(error) ? null : errorHeadline(error)),
+  );
 }
 
 /** Sends the same test query to one FE again and again over one connection, and logs in again after a failure. */
