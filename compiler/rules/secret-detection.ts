@@ -64,8 +64,10 @@ export function secretsIn(name: string, value: string): string[] {
 /** Whether a setting or variable may hold a secret. Such a value is never displayed, and an import never writes it. */
 export const holdsSecret = (name: string, value: string): boolean => secretsIn(name, value).length > 0;
 
+export const HIDDEN_VALUE = '…';
+
 /** Returns the value, or `…` if it may be a secret, because hints end up in logs. */
-export const hideIfSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
+export const hideIfSecret = (name: string, value: string): string => (holdsSecret(name, value) ? HIDDEN_VALUE : value);
 
 /**
  * Whether a line of cluster.yaml certainly holds a secret. This is stricter than `holdsSecret`, because a mere guess

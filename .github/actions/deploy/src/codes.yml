@@ -449,7 +449,7 @@ runs:
       do: "Deploy again, which restarts that node."
     E_SETTING_DRIFT:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
-      do: "Run `starrocks-ha restart`, or write the running value into `cluster.yaml`."
+      do: "Run `starrocks-ha restart`, or write the running value into `cluster.yaml`. A [secret](settings.md#secrets) goes into an environment variable instead."
     E_SETTING_HARMS:
       means: "A setting was changed at runtime on one node first. That node stopped answering, missed heartbeats or restarted, so the run reverted the value."
       do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."

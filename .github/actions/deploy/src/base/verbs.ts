@@ -166,7 +166,7 @@ const DESCRIPTIONS = {
   logs: {
     kind: 'observe',
     intent: 'converge',
-    summary: "show the last lines of the containers' and StarRocks' own logs, with secrets redacted",
+    summary: "show the last lines of the containers' and StarRocks' own logs, with recognised secrets masked",
   },
   stop: {
     ...byHand,

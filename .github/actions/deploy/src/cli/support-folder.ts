@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DeployError } from '../base/error.ts';
 import { createLogMasker } from '../base/safe-text/mask-logs.ts';
@@ -35,6 +35,10 @@ export class SupportFolder {
     const taken = Object.values(FILES).find(name => existsSync(join(this.#path, name)));
     if (taken !== undefined && !isOurs)
       throw outError(`${join(this.#path, taken)} exists, and is not from this command.`);
+
+    // In a folder with other people's files, such as the repository itself, `*` would hide those from git too.
+    const isEmpty = (await readdir(this.#path).catch(() => [])).length === 0;
+    if (isEmpty) await this.write('.gitignore', '*\n');
     await this.write(
       FILES.index,
       `${SUPPORT_INDEX_HEADING}\n\nThe collection has not finished, so files are missing or incomplete.\n`,

@@ -18,7 +18,7 @@ export interface CollectedFile {
 export const SUPPORT_INDEX_HEADING = 'Files for StarRocks support, collected by starrocks-ha';
 
 export const USER_DATA_WARNING =
-  "Passwords and keys are masked, but queries and errors in the logs can hold your users' own data. Read the files before you send them.";
+  "Passwords and keys are masked where they were recognised. Queries and errors in the logs can hold other secrets, and your users' own data. Read the files before you send them.";
 
 const NEVER_COLLECTED =
   'Not collected: core dumps, stacks of running processes, query dumps, and the conf files of adopted containers. Files that this index does not list are not from this collection.';

@@ -1,6 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
-import { redactText } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { diagnoseCluster } from '../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
@@ -162,10 +161,7 @@ async function probeMachines(
   });
   const ask = async ([host, all]: (typeof asked)[number]) => {
     const { stdout } = await machines.connections.exec(host, probeCommand(all));
-    const answer = parseProbeAnswer(all, stdout);
-    // Mask secrets now, while the log lines are whole. Once a line is cut, a partial secret would not be recognised.
-    const logs = answer.logs.map(({ name, text }) => ({ name, text: redactText(text, secrets) }));
-    return [[host.address, { ...answer, logs }] as const];
+    return [[host.address, parseProbeAnswer(all, stdout, secrets)] as const];
   };
   return new Map((await Promise.all(asked.map(one => nullOnDeployError(ask(one))))).flatMap(answer => answer ?? []));
 }

@@ -1,76 +1,73 @@
 /*
- * Masks secrets in logs and conf files that go to other people. The person who collects them may not have a bucket's key,
- * and nobody has an earlier password. So this also masks values by the name or the statement in front of them.
+ * The masker for text that a node or its machine has written: logs, errors, and messages in rows. Call it where that text
+ * enters the program, before anything cuts or escapes it, because a part of a secret cannot be recognised.
  */
-import { maskUrlPasswords } from '#compiler/diagnostics/message-text.ts';
-import { holdsSecret, isAwsAccessKey } from '#compiler/rules/secret-detection.ts';
-import { createRedactor } from './redact.ts';
+import { findHeadlessSecrets, findSecrets, matchesOf, rangeOf, type TextRange } from './find-secrets.ts';
+import { knownSecretsPattern, MASK } from './redact.ts';
 
-/** Lines without one of these words skip the slower search. */
-const SUSPECT = /pass|pwd|secret|key|token|credential|_sk|identified|authorization|A[KS]IA|:\/\//i;
+/**
+ * The line break in front of a log's next entry, which begins with the time of an FE, its JVM or a BE. No value goes on
+ * beyond it, or into a stack trace.
+ */
+const END_OF_ENTRY = /\n(?= ?\[?\d{4}-\d\d-\d\d[ T]\d\d:|\{"@timestamp"|[IWEF]\d{4,8} \d\d:|\tat )/g;
 
-/** Inside of `QUOTED`: a doubled quote, or a quote or a backslash after a backslash. */
-const ESCAPED = String.raw`\k<quote>\k<quote>|\k<json>\\(?:\k<quote>|\k<json>\\)`;
+/** A stream remembers so many characters of its last entry. A private key has about 3,000. */
+const REMEMBERED_CHARACTERS = 32_768;
 
-/** A text in quotes, which JSON may have escaped. It goes to the end of a line that StarRocks has cut. */
-const QUOTED = String.raw`(?<quote>(?<json>\\{0,7})["'])(?:${ESCAPED}|(?!\k<quote>).){0,20000}\k<quote>?`;
-const VALUE = new RegExp(String.raw`${QUOTED}|[^\s,;|"')}&]+`, 'sy');
+/** Takes whole lines, and returns as many. */
+export type LogMasker = (lines: string) => string;
 
-/** `name = `, `"name": ` and the like. */
-const NAME = /(?<![\w.*-])([\w.*-]{2,200})\\{0,7}["'`]? {0,40}[=:] {0,40}/g;
-
-/** A line of a conf file, or an FE's line about a changed setting. The value is the rest of the line. */
-const SETTING = /^[#\s]{0,40}([\w.]+)\s*=\s*|\bset config (\w+) to /;
-
-const SQL_PASSWORD = new RegExp(
-  String.raw`(\bIDENTIFIED\s+(?:WITH\s+\S+\s+)?(?:BY|AS)\s*(?:PASSWORD\s*)?|\bPASSWORD\s*\(\s*|\bPASSWORD\s+FOR\s[^=]{1,200}=\s*)${QUOTED}`,
-  'gis',
-);
-
-const HARMLESS_VALUE = /^(true|false|yes|no|null|\$\{\w+\}?|PASSWORD\(?)$/i;
-
-/** Statements and Java spell names with dots and capitals, and have a few that no conf file has. */
-function isSecretName(written: string): boolean {
-  const name = written.replaceAll(/[.-]|(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase();
-  return holdsSecret(name, '') || /ACCOUNT_KEY|ACCESS_KEY_ID|API_KEY/.test(name);
+/**
+ * Returns a masker for texts that do not continue each other.
+ * @param secrets the values that the run knows; they are masked wherever they appear
+ */
+export function createLogMasker(secrets: readonly string[]): LogMasker {
+  const known = knownSecretsPattern(secrets);
+  return text => maskFrom(0, text, known);
 }
 
-function maskNamedValues(line: string, isSecret: (name: string) => boolean): string {
-  let [masked, done] = ['', 0];
-  for (const { 0: lead, 1: name = '', index } of line.matchAll(NAME)) {
-    if (index < done || !isSecret(name)) continue;
-    VALUE.lastIndex = index + lead.length;
-    const value = VALUE.exec(line);
-    if (value === null || HARMLESS_VALUE.test(value[0])) continue;
-    const quote = value[1] ?? '';
-    masked += `${line.slice(done, value.index)}${quote}***${quote}`;
-    done = value.index + value[0].length;
+/** Returns a masker for the consecutive parts of one log, each of which ends with a line break. */
+export function createLogStreamMasker(secrets: readonly string[]): LogMasker {
+  const known = knownSecretsPattern(secrets);
+  let lastEntry = '';
+  return lines => {
+    const text = lastEntry + lines;
+    const masked = maskFrom(lastEntry.length, text, known);
+    lastEntry = text.slice(-REMEMBERED_CHARACTERS).split(END_OF_ENTRY).at(-1) ?? '';
+    return masked;
+  };
+}
+
+/** Returns the text from `offset` on. Both searches read the unmasked text, or one would hide a part from the other. */
+function maskFrom(offset: number, text: string, known: RegExp | null): string {
+  const ranges = [...unknownSecrets(text), ...(known === null ? [] : matchesOf(known, text).map(rangeOf))];
+
+  let masked = '';
+  let done = offset;
+  for (const { start, end } of mergeRanges(ranges)) {
+    if (end <= done) continue;
+    masked += text.slice(done, start) + text.slice(Math.max(done, start), end).replace(/[^\n]+/g, MASK);
+    done = end;
   }
-  return masked + line.slice(done);
+  return masked + text.slice(done);
 }
 
-function maskLine(line: string, isSecret: (name: string) => boolean): string {
-  const setting = SETTING.exec(line);
-  const end = setting === null ? 0 : setting.index + setting[0].length;
-  const isWhole = setting !== null && isSecret(setting[1] ?? setting[2] ?? '') && !HARMLESS_VALUE.test(line.slice(end));
-  const rest = (isWhole ? `${line.slice(0, end)}***` : line)
-    .replace(SQL_PASSWORD, '$1$2***$2')
-    .replace(/(authorization\W{1,9}(?:basic|bearer) )[\w+/=.-]+/gi, '$1***')
-    .replace(/\*[0-9A-F]{40}\b/g, '***')
-    .replace(/\b[A-Z0-9]{20}\b/g, word => (isAwsAccessKey(word) ? '***' : word));
-  return maskNamedValues(rest.replace(/:\/\/[^\s"'|]{1,2000}/g, maskUrlPasswords), isSecret);
+function unknownSecrets(text: string): TextRange[] {
+  const ranges = findHeadlessSecrets(text);
+  let offset = 0;
+  for (const entry of text.split(END_OF_ENTRY)) {
+    for (const { start, end } of findSecrets(entry)) ranges.push({ start: offset + start, end: offset + end });
+    offset += entry.length + 1;
+  }
+  return ranges;
 }
 
-/** Returns a function that masks a text of whole lines. */
-export function createLogMasker(secrets: readonly string[]): (lines: string) => string {
-  const redact = createRedactor(secrets);
-  // A password such as `secret` takes that word out of the names too.
-  const hidesNames = secrets.some(secret => /^\w+$/.test(secret) && SUSPECT.test(secret));
-  const isHidden = (text: string): boolean => hidesNames && text.includes('***');
-  const isSecret = (name: string): boolean => isHidden(name) || (SUSPECT.test(name) && isSecretName(name));
-  return lines =>
-    redact(lines)
-      .split('\n')
-      .map(line => (SUSPECT.test(line) || isHidden(line) ? maskLine(line, isSecret) : line))
-      .join('\n');
+function mergeRanges(ranges: readonly TextRange[]): TextRange[] {
+  const merged: { start: number; end: number }[] = [];
+  for (const range of ranges.toSorted((a, b) => a.start - b.start)) {
+    const last = merged.at(-1);
+    if (last !== undefined && range.start <= last.end) last.end = Math.max(last.end, range.end);
+    else merged.push({ ...range });
+  }
+  return merged;
 }

@@ -1,6 +1,6 @@
 import { passwordHash } from './password-hash.ts';
 
-const MASK = '***';
+export const MASK = '***';
 
 /**
  * Returns the base64 texts that a secret produces inside a longer text, such as `root:secret` in a Basic header. There
@@ -44,18 +44,24 @@ function encodedForms(secret: string): string[] {
 
 /**
  * Replaces each secret in a text with `***`. Also finds a secret that is escaped for JSON or SQL, URL-encoded, in
- * base64 or hashed, and the single lines of a multi-line secret.
+ * base64 or hashed, and the single lines of a multi-line secret. This is for the program's own texts: those of a
+ * node need `createLogMasker`.
  */
 export const redactText = (text: string, secrets: readonly string[]): string => createRedactor(secrets)(text);
 
 /** Returns a function that masks the secrets as `redactText` does, for use on many texts. */
-export function createRedactor(secrets: readonly string[]): (text: string) => string {
+function createRedactor(secrets: readonly string[]): (text: string) => string {
+  const pattern = knownSecretsPattern(secrets);
+  return text => (pattern === null ? text : text.replace(pattern, MASK));
+}
+
+/** Matches each form of these secrets; null if there are none. */
+export function knownSecretsPattern(secrets: readonly string[]): RegExp | null {
   const all = [...new Set(secrets.flatMap(encodedForms))].filter(form => form !== '');
-  if (all.length === 0) return text => text;
+  if (all.length === 0) return null;
   // Longest first: a short form must not replace a part of a longer one and leave the rest visible.
   const pattern = all.sort((a, b) => b.length - a.length).map(form => form.replace(/[\\^$.*+?()[\]{}|/-]/g, '\\$&'));
-  const secret = new RegExp(pattern.join('|'), 'g');
-  return text => text.replace(secret, MASK);
+  return new RegExp(pattern.join('|'), 'g');
 }
 
 /** Masks every secret in all strings of the data. Call it before rendering, because escaped text can hide a secret. */

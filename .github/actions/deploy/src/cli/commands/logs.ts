@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
-import { createRedactor } from '../../base/safe-text/redact.ts';
+import { createLogStreamMasker } from '../../base/safe-text/mask-logs.ts';
 import { escapeControlCharacters, escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { minifyScript } from '../../base/shell-text.ts';
 import { allServicesOf } from '../../planner/world/placement.ts';
@@ -69,9 +69,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   process.once('SIGINT', stop).once('SIGTERM', stop);
   // Also stop when standard output is closed, as by `| head`.
   process.stdout.once('close', stop);
-  const redacted = createRedactor(desired === null ? [] : secretValuesToMask(desired, process.env));
-  const text = options.grep?.toLowerCase() ?? '';
-  const filterAndMaskLine = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
+  const secrets = desired === null ? [] : secretValuesToMask(desired, process.env);
   const labels = sources.map(
     ({ machine, serviceName }) => `${machine.sshTarget.address} ${serviceName.replace(/^starrocks-/, '')}`,
   );
@@ -83,7 +81,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
           connections,
           signal: ended.signal,
           linePrefix: (labels[at] ?? '').padEnd(columns),
-          filterAndMaskLine,
+          filterAndMaskLine: createLineFilter(options.grep ?? '', secrets),
         }),
       ),
     );
@@ -93,6 +91,15 @@ async function followLogs(options: FollowOptions): Promise<number> {
     process.stdout.removeListener('close', stop);
     connections.close();
   }
+}
+
+/** The masker also gets the lines that `--grep` leaves out, because a secret may begin in one of them. */
+function createLineFilter(wanted: string, secrets: readonly string[]): LogFollowContext['filterAndMaskLine'] {
+  const mask = createLogStreamMasker(secrets);
+  return line => {
+    const masked = mask(`${line}\n`).slice(0, -1);
+    return line.toLowerCase().includes(wanted.toLowerCase()) ? masked : null;
+  };
 }
 
 const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>

@@ -1,5 +1,6 @@
 import { APP_ENV_FILE_NAME, type CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { command, way } from '#compiler/health/way-out.ts';
+import { HIDDEN_VALUE } from '#compiler/rules/secret-detection.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from '../world/by-sql/reconciler-types.ts';
 import {
   SQL_RECONCILERS_BY_ACTION,
@@ -59,13 +60,17 @@ export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecisi
   return all.length === 0 ? null : postponeChanges(all);
 }
 
-function handEditProblem({ name, nodes, nodesText }: DriftGroup): Refusal {
+function handEditProblem({ name, nodes, nodesText, running_value }: DriftGroup): Refusal {
+  const howToKeep =
+    running_value === HIDDEN_VALUE
+      ? `name an environment variable with that secret under \`${nodes[0]?.service.kind}_secrets\``
+      : 'write it into cluster.yaml';
   const [only] = nodes.length === 1 ? nodes : [];
   return planProblem(
     'E_SETTING_DRIFT',
     only?.host.address ?? null,
     `${name} was edited by hand for ${nodesText}. Only a restart sets it back, and a deploy restarts no node for that.`,
-    way`Run ${command('restart', only && placeOfNode(only))} to undo the hand edit. To keep the edit, write it into cluster.yaml.`,
+    way`Run ${command('restart', only && placeOfNode(only))} to undo the hand edit. To keep the edit, ${howToKeep}.`,
   );
 }
 

@@ -4,7 +4,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES, settingDefault } from '#compiler/releases/live-settings.ts';
 import { isCompilerOwnedKey } from '#compiler/rules/conf.ts';
-import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
+import { HIDDEN_VALUE, hideIfSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
 import { groupBy } from '../../base/group-by.ts';
 import {
   type ClusterNode,
@@ -77,14 +77,21 @@ export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: C
   return [...groups.values()].map(group => {
     const [{ node, drift }] = group;
     const nodes = group.map(one => one.node);
-    const line = `${drift.name}: ${/^[\w.%/-]+$/.test(drift.running_value) ? drift.running_value : JSON.stringify(drift.running_value)}`;
-    const when = drift.may_be_default ? 'Unless that is the default of its release' : 'To keep it';
-    const section = `${node.service.kind}_conf`;
-    const howToKeepValue = isCompilerOwnedKey(drift.name)
-      ? `The compiler writes this setting, so \`${section}\` cannot keep it.`
-      : `${when}, write \`${line}\` under \`${section}\` in cluster.yaml.`;
-    return { ...drift, nodes, nodesText: describeNodes(nodes), howToKeepValue };
+    return { ...drift, nodes, nodesText: describeNodes(nodes), howToKeepValue: howToKeep(drift, node.service.kind) };
   });
+}
+
+function howToKeep({ name, running_value, may_be_default }: SettingDrift, kind: 'fe' | 'be'): string {
+  if (isCompilerOwnedKey(name)) return `The compiler writes this setting, so \`${kind}_conf\` cannot keep it.`;
+
+  const when = may_be_default ? 'Unless that is the default of its release' : 'To keep it';
+  if (running_value === HIDDEN_VALUE) {
+    const variable = suggestEnvName(name);
+    return `${when}, put the secret into the environment variable ${variable}, and write \`${name}: ${variable}\` under \`${kind}_secrets\` in cluster.yaml.`;
+  }
+
+  const value = /^[\w.%/-]+$/.test(running_value) ? running_value : JSON.stringify(running_value);
+  return `${when}, write \`${name}: ${value}\` under \`${kind}_conf\` in cluster.yaml.`;
 }
 
 /** Names nodes for a message, such as `2 BEs (10.0.0.1, 10.0.0.2)`. The nodes must be all FEs or all BEs. */

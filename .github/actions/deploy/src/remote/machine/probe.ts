@@ -2,6 +2,7 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
+import { createLogMasker, type LogMasker } from '../../base/safe-text/mask-logs.ts';
 import { minifyScript } from '../../base/shell-text.ts';
 import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
 import {
@@ -124,9 +125,14 @@ export const probeCommand = (questions: readonly ProbeQuestion[]): string =>
 /**
  * Reads the answer of probe.sh.
  * @param questions the same as in the command and in the same order, because the answers carry no names
+ * @param secrets the values that the run knows, for the masker
  * @throws DeployError E_PROBE if the answer is incomplete
  */
-export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: string): ProbeAnswer {
+export function parseProbeAnswer(
+  questions: readonly ProbeQuestion[],
+  stdout: string,
+  secrets: readonly string[] = [],
+): ProbeAnswer {
   const lines = stdout.split('\n').flatMap(line => {
     const match = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line);
     return match === null
@@ -147,12 +153,13 @@ export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: st
   const logs: { name: string; text: string }[] = [];
   const connectResults: Record<string, ConnectResult> = {};
   const machineFacts: Record<string, string> = {};
+  const mask = createLogMasker(secrets);
   for (const [at, question] of questions.entries()) {
     const text = answers[at]?.text ?? '';
-    if (question.kind === 'container') Object.assign(containers, containerState(question.service, text));
+    if (question.kind === 'container') Object.assign(containers, containerState(question.service, text, mask));
     else if (question.kind === 'log' || question.kind === 'period')
-      logs.push({ name: `${question.service}/container.log`, text });
-    else if (question.kind === 'file') logs.push({ name: question.logName, text });
+      logs.push({ name: `${question.service}/container.log`, text: mask(wholeLines(text)) });
+    else if (question.kind === 'file') logs.push({ name: question.logName, text: mask(wholeLines(text)) });
     else if (question.kind === 'tcp' || question.kind === 'registry') {
       const to = question.kind === 'tcp' ? hostPort(question.address, question.port) : question.image;
       connectResults[to] = CONNECT_RESULTS.find(one => one === answers[at]?.word) ?? 'unknown';
@@ -166,11 +173,23 @@ export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: st
   };
 }
 
-function containerState(service: string, text: string): Record<string, ContainerState> {
+/** probe.sh sends only the last so many bytes of an answer. */
+const ANSWER_BYTES = 200_000;
+
+/** A line that has lost its start may have lost the name of a secret. */
+const wholeLines = (log: string): string => (Buffer.byteLength(log) < ANSWER_BYTES ? log : log.replace(/^[^\n]*/, '…'));
+
+function containerState(service: string, text: string, mask: LogMasker): Record<string, ContainerState> {
   const match = /^(\S+) (-?\d+) (true|false) (\d+) ?(.*)/s.exec(text.trim());
   if (match === null) return {};
   const [, status = '', exit = '', oom = '', restarts = '', error = ''] = match;
-  const state = { status, exit_code: Number(exit), oom_killed: oom === 'true', restarts: Number(restarts), error };
+  const state = {
+    status,
+    exit_code: Number(exit),
+    oom_killed: oom === 'true',
+    restarts: Number(restarts),
+    error: mask(error),
+  };
   return { [service]: state };
 }
 

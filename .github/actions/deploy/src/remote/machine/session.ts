@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
-import { redactText } from '../../base/safe-text/redact.ts';
+import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
 import { minifyScript } from '../../base/shell-text.ts';
 import type { LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { operationText } from '../../planner/world/operation.ts';
@@ -121,7 +121,7 @@ export async function openMachineSession(
       (context.counters.requestsByOperation[request.operationName] ?? 0) + 1;
     return frames.ask(request, what, seconds);
   };
-  const say = (output: Buffer): string => redactText(output.toString(), context.secrets);
+  const say = (output: Buffer): string => createLogMasker(context.secrets)(output.toString());
   const parse = (stdout: Buffer, asked: number, code = 0): ObservedMachine =>
     parseObservedMachine(host, context.cluster, { stdout, stderr: '', exitCode: code }, asked, context.cachedFacts);
   const observe = async (): Promise<ObservedMachine> => {

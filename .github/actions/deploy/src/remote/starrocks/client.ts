@@ -1,6 +1,7 @@
 import type { Duplex, Readable } from 'node:stream';
 import { type Connection, createConnection, type Query } from 'mysql2';
 import { withDeadline } from '../../base/async-limits.ts';
+import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import { confirmChangeOver } from '../ssh/change-guard.ts';
 import { collectTextRows, onShortRow } from './row-packets.ts';
@@ -56,7 +57,7 @@ const LOGIN_METHOD_CODES: readonly unknown[] = ['AUTH_SWITCH_PLUGIN_ERROR', 'MYS
 function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
   if ('code' in error && LOGIN_METHOD_CODES.includes(error.code))
     return new SqlFailure('login-method', `The FE asks ${user} for a login method that this program does not support.`);
-  const message = redactText(error.message, secrets);
+  const message = createLogMasker(secrets)(error.message);
   return 'sqlMessage' in error
     ? new SqlFailure(classifySqlError(error.message), `${STARROCKS_ANSWERS}${message}`, user)
     : new SqlFailure('closed', `The connection to the FE ended: ${message}`);

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
 import type { SqlAccount } from './login.ts';
 
 interface HttpTarget {
@@ -72,7 +73,7 @@ export async function streamLoad(
     answer = await put({ host, port, stream: await forward(host, port) }, load);
   }
   const { Status, Message = `The answer to the load has the HTTP status ${answer.status}` } = fieldsOf(answer.body);
-  if (!ACKNOWLEDGED_STATUSES.includes(Status)) throw new Error(String(Message));
+  if (!ACKNOWLEDGED_STATUSES.includes(Status)) throw new Error(createLogMasker([])(String(Message)));
 }
 
 async function put({ host, port, stream }: HttpStream, { database, table, csv, user, password, signal }: StreamLoad) {

@@ -1,4 +1,5 @@
 import type { Query } from 'mysql2';
+import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
 import type { SqlRow } from './rows.ts';
 
 interface Packet {
@@ -22,6 +23,11 @@ export function onShortRow(query: Query, found: () => void): void {
   };
 }
 
+/** The columns in which a node explains a failure, such as `ErrMsg`. They can quote a statement or a URL. */
+const MESSAGE_COLUMN = /msg$|message$|error$|reason|^status$/i;
+
+const maskMessage = createLogMasker([]);
+
 interface TextRows {
   readonly rows: SqlRow[];
   /** Whether a row had fewer values than columns. The others are NULL. */
@@ -37,11 +43,13 @@ export function collectTextRows(query: Query): readonly TextRows[] {
   const answers: TextRows[] = [];
   let answer: TextRows = { rows: [], hasShortRow: false };
   let names: readonly string[] = [];
+  let messageColumns: readonly string[] = [];
   let nulls: SqlRow = {};
   query.on('fields', (fields: readonly { readonly name: string }[] = []) => {
     answer = { rows: [], hasShortRow: false };
     answers.push(answer);
     names = fields.map(({ name }) => name);
+    messageColumns = names.filter(name => MESSAGE_COLUMN.test(name));
     nulls = Object.fromEntries(names.map(name => [name, 'NULL']));
   });
   const reader = query as unknown as { row: NonNullable<Next> };
@@ -64,6 +72,11 @@ export function collectTextRows(query: Query): readonly TextRows[] {
       packet.skip(length);
     }
     answer.hasShortRow ||= packet.offset > end;
+    for (const name of messageColumns) {
+      const message = row[name] ?? '';
+      // Most rows have one word there, such as OK.
+      if (/\W/.test(message)) row[name] = maskMessage(message);
+    }
     answer.rows.push(row);
     return read;
   };

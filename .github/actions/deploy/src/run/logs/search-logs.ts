@@ -2,7 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { beServiceName } from '#compiler/emit/service-folders.ts';
 import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
-import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
+import { createLogMasker, createLogStreamMasker, type LogMasker } from '../../base/safe-text/mask-logs.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import { confPath } from '../../planner/world/live-changes.ts';
 import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
@@ -69,9 +69,7 @@ export async function searchLogs(options: RunOptions, search: LogSearch): Promis
       const why = maintenance ? 'it is in maintenance' : machines.unreached.get(address)?.problem.message;
       return why === undefined ? [] : [{ name: address, kind: 'other', bytes: 0, gaps: [`not read: ${why}`] }];
     });
-    const files = await copyLogs(logs, search, createLogMasker(options.secrets), (address, error) =>
-      connections.failed(address, error),
-    );
+    const files = await copyLogs(logs, search, options.secrets, (address, error) => connections.failed(address, error));
     return { files: [...unread, ...files], problems: [...machines.unreached.values()].map(({ problem }) => problem) };
   } finally {
     await machines.close();
@@ -80,8 +78,8 @@ export async function searchLogs(options: RunOptions, search: LogSearch): Promis
 
 function copyLogs(
   logs: readonly { readonly query: LogQuery; readonly log: MeasuredLog }[],
-  { limitBytes, target, write, onProgress }: LogSearch,
-  mask: (lines: string) => string,
+  { text, limitBytes, target, write, onProgress }: LogSearch,
+  secrets: readonly string[],
   onFailure: (address: string, error: unknown) => void,
 ): Promise<CollectedFile[]> {
   const sizes = logs.map(({ log }) => bytesOfLog(log));
@@ -101,6 +99,7 @@ function copyLogs(
       onProgress(doneBytes, allBytes);
     };
     async function* masked(): AsyncGenerator<string> {
+      const mask = text === '' ? createLogStreamMasker(secrets) : maskerOfMatches(secrets);
       try {
         for await (const lines of wholeLinesOfLog(query, log, maxBytes, { onBytes, onGap: gap => gaps.push(gap) }))
           yield mask(lines);
@@ -111,10 +110,21 @@ function copyLogs(
     }
     if (size > 0) await write(log.name, masked());
     const isLog = log.parts.some(({ kind }) => kind !== 'conf');
-    return { name: log.name, kind: isLog ? 'log' : 'other', bytes, gaps: gaps.map(mask) };
+    return {
+      name: log.name,
+      kind: isLog ? 'log' : 'other',
+      bytes,
+      gaps: gaps.map(gap => createLogMasker(secrets)(gap)),
+    };
   };
   const streams = new Semaphore(target === 'folder' ? STREAMS : 1);
   return Promise.all(logs.map(({ query, log }) => streams.run(() => copy(query, log))));
+}
+
+/** The lines that a search has found do not continue each other, and each may lack the line with a secret's name. */
+function maskerOfMatches(secrets: readonly string[]): LogMasker {
+  const mask = createLogMasker(secrets);
+  return lines => lines.split('\n').map(mask).join('\n');
 }
 
 function placesOf(host: CompiledHost, machine: ObservedMachine, { request }: RunOptions): LogPlace[] {
