@@ -34,14 +34,18 @@ describe('a table that was backed up between the commit and the publication of a
     expect((await restored({ scopeText: 'sales.orders', task: 'swap' })).outcome).toBe('changed');
   });
 
-  it('is not swapped in if StarRocks refuses to close the gap, and the printed statement closes it', async () => {
+  it('is not swapped in if StarRocks refuses to close the gap, and the printed statement leads to the swap', async () => {
     starrocks.refuse = sql => (sql.startsWith('ADMIN SET TABLE') ? 'Access denied' : undefined);
     const { outcome, dangers, statements = [] } = await restored({ scopeText: 'sales.orders' });
     expect([outcome, dangers]).toEqual(['differs', [expect.stringMatching(/^Loads into sales.orders_restored hang /)]]);
-    expect((await restored({ scopeText: 'sales.orders', task: 'swap' })).outcome).toBe('refused');
+    expect(await restored({ scopeText: 'sales.orders', task: 'swap' })).toMatchObject({
+      outcome: 'refused',
+      statements,
+    });
     starrocks.refuse = () => undefined;
     for (const statement of statements) starrocks.answer(statement);
     expect(partitionOf('orders_restored')).toMatchObject({ version: 2, unpublished: 0 });
+    expect((await restored({ scopeText: 'sales.orders', task: 'swap' })).outcome).toBe('changed');
   });
 });
 

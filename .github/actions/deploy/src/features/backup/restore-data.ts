@@ -148,7 +148,7 @@ export class DataRestorer {
       ...entry,
       ...(loads.length > 0 && { loads }),
       ...(digests && { digests }),
-      isVerified: [...results, ...gaps].every(isGoodResult),
+      isVerified: results.every(isGoodResult),
     };
     await this.#recordProgress([done]);
     this.#restoredEntries.push({ ...done, todo });

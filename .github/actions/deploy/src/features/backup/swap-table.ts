@@ -22,6 +22,7 @@ import { readRestoreRecord } from './restore-data.ts';
 import { type BackupSql, resultOrSqlFailure, scan } from './starrocks/backup-sql.ts';
 import { readColumnTypes, readLiveTables } from './starrocks/partitions.ts';
 import { countRowsStatement } from './starrocks/row-counts.ts';
+import { resultsOfVersionGaps } from './version-gaps.ts';
 
 /**
  * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.
@@ -35,6 +36,7 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
   const decision = await observeAndDecide(run, what);
   const { database, original, copy, newNameOfOriginal, backupName } = decision;
   const name = `${database}.${original.name}`;
+  await refuseVersionGap(run, decision);
   // StarRocks learns the size of a restored table minutes later.
   const bytes = [original, copy].flatMap(one => [...one.partitions.values()]).reduce((sum, one) => sum + one.bytes, 0);
   const [now, then] = [
@@ -67,6 +69,22 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
     headline: isSwapped ? `${name} has the data of the backup ${backupName}` : `${name} was not replaced`,
     question,
   };
+}
+
+/** A person can close a gap after the restore, so the record of that restore cannot tell. */
+async function refuseVersionGap(run: BackupOrRestoreRun, { database, original, copy }: SwapDecision): Promise<void> {
+  const gaps = await resultsOfVersionGaps(
+    { targetDatabase: database, tables: [{ restoredName: copy.name }] },
+    { sql: run.access.sql, polling: run.polling, signal: run.options.signal },
+  );
+  if (gaps.length === 0) return;
+
+  run.addResults(gaps);
+  throw notSwappedError(
+    `${database}.${original.name}`,
+    'its copy may take no loads',
+    'Follow the warning, and run this again.',
+  );
 }
 
 async function observeAndDecide({ access }: BackupOrRestoreRun, what: string): Promise<SwapDecision> {

@@ -20,7 +20,14 @@ const PUBLISH_POLLS = 10;
 
 const closingStatement = (partition: UnpublishedPartition): string => setVersionStatement(partition, partition.version);
 
-async function readUnpublished(sql: BackupSql, plan: RestorePlan): Promise<UnpublishedPartition[]> {
+interface RestoredTables {
+  readonly targetDatabase: string;
+  readonly tables: readonly { readonly restoredName: string }[];
+}
+
+type PollingContext = Pick<BackupOrRestoreJobContext, 'sql' | 'polling' | 'signal'>;
+
+async function readUnpublished(sql: BackupSql, plan: RestoredTables): Promise<UnpublishedPartition[]> {
   const restored = new Set(plan.tables.map(({ restoredName }) => restoredName));
   return (await readUnpublishedPartitions(sql, plan.targetDatabase)).filter(({ table }) => restored.has(table));
 }
@@ -46,8 +53,8 @@ export function versionGapCloser(sql: BackupSql, plan: RestorePlan): () => Promi
 
 /** Returns the partitions that stay at one version although a load is committed. */
 async function readLastingGaps(
-  plan: RestorePlan,
-  { sql, polling, signal }: BackupOrRestoreJobContext,
+  plan: RestoredTables,
+  { sql, polling, signal }: PollingContext,
 ): Promise<UnpublishedPartition[]> {
   let gaps = await readUnpublished(sql, plan);
   for (let poll = 0; poll < PUBLISH_POLLS && gaps.length > 0; poll++) {
@@ -59,7 +66,7 @@ async function readLastingGaps(
 }
 
 /** Returns a result for each table of a finished job that still has a gap, as after an interrupted run. */
-export async function resultsOfVersionGaps(plan: RestorePlan, jobs: BackupOrRestoreJobContext): Promise<ItemResult[]> {
+export async function resultsOfVersionGaps(plan: RestoredTables, jobs: PollingContext): Promise<ItemResult[]> {
   const database = plan.targetDatabase;
   const gaps = await resultOrSqlFailure(readLastingGaps(plan, jobs));
   if (gaps instanceof SqlFailure) {
