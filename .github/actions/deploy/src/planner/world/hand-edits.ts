@@ -72,7 +72,11 @@ export function describeHandEdits(desired: ClusterJson, world: World, texts: Con
   return [...frontends, ...backends].flatMap(node =>
     changesByHand(node, texts).map(({ path, changes }) => {
       const { address, deploy_dir } = node.host;
-      return `${path} on ${address} was edited by hand, and differs from cluster.yaml: ${changes}. The run that puts the file back keeps a copy in ${deploy_dir}/replaced/.`;
+      const isStartUnknown = editedFilesOf(node).some(file => file.path === path && file.is_start_unknown);
+      const doubt = isStartUnknown
+        ? ' The file is newer than the start of its node, which may run with an earlier edit until it restarts.'
+        : '';
+      return `${path} on ${address} was edited by hand, and differs from cluster.yaml: ${changes}. The run that puts the file back keeps a copy in ${deploy_dir}/replaced/.${doubt}`;
     }),
   );
 }

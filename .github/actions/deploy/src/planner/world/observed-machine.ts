@@ -247,9 +247,11 @@ export interface EditedFile {
   readonly current_text: string | null;
   /**
    * The edited text with which the node has started; null if it has started with our file. Without a record of its start,
-   * the node may have loaded the text that is in place.
+   * this is the text in place, if that is older than the start.
    */
   readonly loaded_text: string | null;
+  /** The start has no record, and the file was written since. So the node may have loaded an earlier edit. */
+  readonly is_start_unknown?: true;
   /** Our text for the container's definition; null if its upload is gone. */
   readonly uploaded_text: string | null;
 }

@@ -9,7 +9,7 @@ interface EditFacts {
   readonly edited: ReadonlyMap<string, string>;
   /** The texts in `.staged/`, by path. */
   readonly uploaded: ReadonlyMap<string, string>;
-  /** Two lines for each upload, and for each copy of a node's start: its path, and its time in seconds. */
+  /** Two lines for each edited file, upload, and copy of a node's start: its path, and its time in seconds. */
   readonly written: string;
 }
 
@@ -33,9 +33,17 @@ export function parseEditedFiles(
       const copy = `${state}/started.${extension}`;
       // After a rollback of this program, a start script leaves the copy of an earlier start in place.
       const isOfThisStart = (times.get(copy) ?? 0) > Date.parse(started_at) - START_DELAY_MS;
-      const [current_text = null, loaded_text = null] = [edited.get(path), edited.get(isOfThisStart ? copy : path)];
+      // Without a copy of this start, only the file's time tells whether the node has read it.
+      const is_start_unknown = !isOfThisStart && (times.get(path) ?? 0) > Date.parse(started_at);
+
+      const current_text = edited.get(path) ?? null;
+      const loaded_text = is_start_unknown ? null : (edited.get(isOfThisStart ? copy : path) ?? null);
       if (current_text === null && loaded_text === null) return [];
-      return [{ service, path, current_text, loaded_text, uploaded_text: uploaded.get(`${upload}/${path}`) ?? null }];
+
+      const uploaded_text = uploaded.get(`${upload}/${path}`) ?? null;
+      return [
+        { service, path, current_text, loaded_text, uploaded_text, ...(is_start_unknown && { is_start_unknown }) },
+      ];
     });
   });
   return files.length === 0 ? {} : { edited_files: files };

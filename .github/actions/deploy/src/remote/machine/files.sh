@@ -87,7 +87,7 @@ keep_copy() (
 )
 
 # assume_started_with PATH: a start script of 0.8.0 or earlier has kept no copy of the node's files, so the edited file is
-# the only sign that the node may run with it. The next start replaces this copy.
+# the only sign that the node runs with it, unless the file is newer than that start. The next start replaces this copy.
 assume_started_with() (
   case $1 in
     conf/cn/cn.conf | starrocks-cn.env) node=be-cn ;;
@@ -95,7 +95,9 @@ assume_started_with() (
     starrocks-*.env) node=${1#starrocks-} node=${node%.env} ;;
     *) exit 0 ;;
   esac
-  [ -e "$dir/state/$node/started.${1##*.}" ] || cp "$dir/$1" "$dir/state/$node/started.${1##*.}"
+  [ ! -e "$dir/state/$node/started.${1##*.}" ] || exit 0
+  case $node in be-cn) container=starrocks-cn ;; *) container=starrocks-$node ;; esac
+  [ -n "$(find "$dir/$1" -newermt "$(last_start_of "$container")")" ] || cp "$dir/$1" "$dir/state/$node/started.${1##*.}"
 ) 2>/dev/null
 
 # --- uploads

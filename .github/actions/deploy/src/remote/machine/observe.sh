@@ -168,7 +168,8 @@ report_edited_files() {
     done)
   [ -n "$edited" ] || return 0
   for file in $edited; do fact edited "$file$line_end$(head -c 100000 "$file")$line_end"; done
-  fact written "$(find state/*/started.* .staged/* -maxdepth 0 -printf '%p\n%Ts\n' 2>/dev/null)$line_end"
+  # shellcheck disable=SC2086 # these paths are words
+  fact written "$(find $edited state/*/started.* .staged/* -maxdepth 0 -printf '%p\n%T@\n' 2>/dev/null)$line_end"
   for file in .staged/*/.env .staged/*/conf/*/[fb]e.conf .staged/*/conf/cn/cn.conf .staged/*/starrocks-*.env; do
     [ ! -r "$file" ] || { read_text "$file" && fact uploaded "$file$line_end$text"; }
   done
