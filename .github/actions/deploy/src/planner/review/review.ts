@@ -215,6 +215,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),
+      ...rootPasswordWarning(sides),
       ...(problems.length === 0
         ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world, steps)]
         : []),
@@ -335,4 +336,21 @@ function booleanSpellingWarnings({ head, baseTextsByPath, headTextsByPath }: Bas
     });
   });
   return [...new Set(sentences)];
+}
+
+/**
+ * Up to 0.8.0, a deploy left root without a password if the deploy user existed. generated/ does not name its version, but
+ * only later start scripts keep a copy of the conf file.
+ */
+function rootPasswordWarning({ base, head, baseTextsByPath }: BaseAndHeadConfigs): string[] {
+  if (base?.user === undefined || head.user === undefined) return [];
+
+  const isUpdateFromBefore = [...baseTextsByPath].some(
+    ([path, text]) => path.endsWith('/fe-entrypoint.sh') && !text.includes('/started.'),
+  );
+  return isUpdateFromBefore
+    ? [
+        `If root has no password, the deploy gives it that of ${head.user}. First change the programs that log in as root without one.`,
+      ]
+    : [];
 }
