@@ -19,7 +19,7 @@ plan:
       means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
       do: "Put the old port back, or [replace the BE](keys-hosts.md#ports)."
     E_CLONE:
-      means: "A machine has a copy of the data of another declared machine, as a cloned VM has."
+      means: "A machine has a copy of the data of another machine of the cluster, as a cloned VM has."
       do: "Run the printed commands on the copy, to [add it as an empty machine](machines.md#add-a-cloned-vm)."
     E_COMPUTE_NODES:
       means: "The cluster has a compute node that `cluster.yaml` does not name."

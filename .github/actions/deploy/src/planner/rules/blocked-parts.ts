@@ -1,4 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { clonedMachines, replacesOriginal } from '../world/cloned-machines.ts';
 import {
   allFrontends,
   type BeNode,
@@ -66,11 +67,13 @@ export const asSkipped = (refusal: Refusal): PostponedChange =>
  * - The release does not change, because a release change must cover all nodes.
  * - No address changes, because all BEs of a machine must change it together.
  * - No living node is to leave, because its replacement may be among the skipped nodes.
+ * - No copy replaces its original, because a person may still decide that it takes over that machine's nodes.
  */
 export const mayChangeTheRest = (v: ClusterView): boolean =>
   (v.rows !== null || isElecting(v)) &&
   pendingVersionChange(v) === null &&
   movedNodes(v).length === 0 &&
+  !clonedMachines(v).some(clone => replacesOriginal(v, clone)) &&
   [...v.leavingFrontends, ...v.leavingBackends].every(node => node.row === null || isDownOrDead(node));
 
 /** Whether the FEs find a leader by themselves, as after a restart of the last one. */

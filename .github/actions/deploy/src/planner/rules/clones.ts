@@ -1,7 +1,7 @@
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { anyOf, byHand, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/health/way-out.ts';
-import { type ClonedMachine, clonedMachines, hasAnyFeMetadata } from '../world/cloned-machines.ts';
+import { type ClonedMachine, clonedMachines, hasAnyFeMetadata, replacesOriginal } from '../world/cloned-machines.ts';
 import { type ClusterView, requestIncludesHost } from '../world/cluster-view.ts';
 import { movedNodes } from '../world/moved-machines.ts';
 import { hasEmptyFolders } from '../world/node-state.ts';
@@ -21,6 +21,18 @@ export function cloneProblem(v: ClusterView, clone: ClonedMachine): Refusal {
   const commands = joinWithAnd(commandsToEmpty(clone).map(line => `\`${line}\``));
   const empty = byHand('move-data-aside', `run these as root on the copy: ${commands}`, { host });
   const addEmpty = way`To add it as an empty machine, ${empty}. Then ${v.request.intent === 'converge' ? DEPLOY : RUN_AGAIN}.`;
+  if (replacesOriginal(v, clone)) {
+    const switchOff = byHand('other', `switch ${original} off for good`, { host: original });
+    return machineProblem(
+      'E_CLONE',
+      host,
+      `${host} is a copy of ${original}, which still answers and may have newer data.`,
+      anyOf(
+        addEmpty,
+        way`If you have moved the disk on purpose, and copied it after the nodes had stopped, ${switchOff}, and ${RUN_AGAIN}.`,
+      ),
+    );
+  }
   if (v.machines.has(original))
     return machineProblem(
       'E_CLONE',

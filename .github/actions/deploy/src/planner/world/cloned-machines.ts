@@ -12,7 +12,7 @@ import { findOriginal, formerAddress, mustKeepTabletsOnReaddress } from './moved
 import { hasEmptyFolders, hasMembershipRecord } from './node-state.ts';
 import { isProxyOrMonitoringService } from './placement.ts';
 
-/** A declared machine with the data of another declared machine, as a cloned VM has. */
+/** A declared machine with the data of another member's machine, as a cloned VM has. */
 export interface ClonedMachine extends ReachedMachine {
   readonly original: CompiledHost;
   /** The nodes that are members under this machine's own address. They exist if only some folders were copied. */
@@ -33,6 +33,10 @@ export const clonedMachines = memoize((v: ClusterView): readonly ClonedMachine[]
     return original === undefined ? [] : { host, machine, original, ownNodes };
   }),
 );
+
+/** Whether cluster.yaml has the clone in the place of its original. */
+export const replacesOriginal = ({ desired }: ClusterView, { original }: ClonedMachine): boolean =>
+  desired.hosts.every(({ address }) => address !== original.address);
 
 export const findClone = (v: ClusterView, { address }: CompiledHost): ClonedMachine | undefined =>
   clonedMachines(v).find(({ host }) => host.address === address);

@@ -46,11 +46,11 @@ export function formerVariable(
 
 /**
  * Returns the node from whose machine this node's files were copied; null if they are its own. A machine has not moved
- * while its former address is declared, and has that node's data or cannot be asked.
+ * while its former address has that node's data, or is declared and cannot be asked.
  */
 export function findOriginal(v: ClusterView, node: ClusterNode): ClusterNode | null {
   const from = formerAddress(node);
-  if (from === null || v.desired.hosts.every(({ address }) => address !== from)) return null;
+  if (from === null || !(v.machines.has(from) || v.desired.hosts.some(({ address }) => address === from))) return null;
   const original = [...allFrontends(v), ...allBackends(v)].find(
     ({ host, service }) => host.address === from && service.name === node.service.name,
   );
