@@ -132,10 +132,11 @@ const KINDS = {
     mayBeEmpty: true,
   },
   age: {
-    description: 'a length of time',
-    hint: 'Write a number and its unit, such as `30m`, `12h` or `2d`.',
+    description: 'a length of time or a date',
+    hint: 'Write a number and its unit, such as `12h` or `2d`, or a date in UTC, such as `2026-12-31`, `2026-12-31T18:00` or `yesterday`.',
     parseValue(written) {
       const text = trimQuotesAndSeparators(normalizeToAscii(written));
+      if (startOfDate(text, 0) !== undefined) return text;
       // A capital M may mean months.
       return !/[\d ]M\b/.test(text) && (parseDurationMs(text) ?? 0) > 0 ? text : undefined;
     },
@@ -168,9 +169,24 @@ const KINDS = {
   },
 } satisfies Readonly<Record<string, InputKind>>;
 
-/** Returns the time that lies an `age` before `nowMs`, in milliseconds since 1970; 0 without an age. */
+const DAY_MS = 86_400_000;
+const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(?:Z| UTC|([+-]\d\d:\d\d))?)?$/i;
+
+/** A date without a zone is in UTC, as the times of `history` are. */
+function startOfDate(text: string, nowMs: number): number | undefined {
+  const daysAgo = ['today', 'yesterday'].indexOf(text.toLowerCase());
+  if (daysAgo >= 0) return (Math.floor(nowMs / DAY_MS) - daysAgo) * DAY_MS;
+
+  const [, day, clock = '00:00', zone = 'Z'] = DATE.exec(text) ?? [];
+  if (day === undefined) return undefined;
+  const startMs = Date.parse(`${day}T${clock}${zone}`);
+  // JavaScript takes February 30 for a day in March.
+  return !Number.isNaN(startMs) && new Date(day).toISOString().startsWith(day) ? startMs : undefined;
+}
+
+/** Returns the date in `age`, or the time that lies so long before `nowMs`, in milliseconds since 1970; 0 without an age. */
 export const startOfAge = (age: string | undefined, nowMs: number): number =>
-  Math.max(0, nowMs - (parseDurationMs(age ?? '') ?? nowMs));
+  Math.max(0, startOfDate(age ?? '', nowMs) ?? nowMs - (parseDurationMs(age ?? '') ?? nowMs));
 
 export type InputKindName = keyof typeof KINDS;
 

@@ -8,7 +8,7 @@ import { interruptionText } from './interruption-text.ts';
 import { messageWithHostPrefix, postponedChangeNotes } from './note.ts';
 import type { AuditRecord, RunReport } from './run-report.ts';
 
-/** A record with the machines that keep it. */
+/** A record with the machines of its run. */
 export type StoredRecord = AuditRecord & { readonly hosts: readonly string[] };
 
 /** Is the same for all copies of a run's record. */
@@ -127,7 +127,7 @@ export function auditRecordText(run: StoredRecord): string {
     ...steps.filter(step => step.started !== null).map(step => `  ${step.outcome}: ${step.title}`),
     ...(interruption === undefined ? [] : [`  ${interruptionText(interruption)}`]),
     ...[...notes, ...problems].map(line => `  ${line}`),
-    `  kept on ${hosts.join(', ')}`,
+    `  kept on ${hosts.join(', ')}${run.changed_hosts === undefined ? '' : ' and the FE machines'}`,
   ];
   return lines.map(escapeControlCharacters).join('\n');
 }

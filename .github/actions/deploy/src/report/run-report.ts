@@ -190,8 +190,10 @@ export interface AuditRecord {
   readonly headline?: string;
   /** Why nodes had to restart. The headline has room for only a few reasons. */
   readonly restart_reasons?: readonly string[];
-  /** The first line of the commit's message. */
+  /** The first line of the commit's message, or the title of the pull request that it has merged. */
   readonly subject?: string;
+  /** The machines of this run, if further FE machines keep the record too. */
+  readonly changed_hosts?: readonly string[];
   /** ISO 8601. */
   readonly started: string;
   readonly ended: string;

@@ -194,7 +194,7 @@ function settingChanges(facts: HistoryFacts): Sighting[] {
   ];
 }
 
-const loggedText = ({ kind, name, value }: LoggedChange): string =>
+const loggedText = ({ kind, name, value, user }: LoggedChange): string =>
   kind === 'variable'
-    ? `SET GLOBAL ${name} = ${value ?? '…'}`
+    ? `SET GLOBAL ${name} = ${value ?? '…'}${user === undefined ? '' : `, by ${user}`}`
     : `${name} = ${value ?? '…'}, set by SQL or HTTP in the FE on HOSTS`;

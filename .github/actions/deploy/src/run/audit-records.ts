@@ -1,6 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
+import { type RunRequest, requestIncludesHost } from '../planner/world/cluster-view.ts';
 import type { World } from '../planner/world/world.ts';
 import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/history.ts';
 import { gitOutput } from '../remote/repository/git-history.ts';
@@ -27,9 +28,9 @@ export function fallbackReportForKilledRun(report: RunReport, { provenance }: Ru
 }
 
 /**
- * Writes the audit record (who changed what, when and why) on each machine that the run touched. If one of them is
- * leaving the cluster or still runs a step, writes it on every locked machine too. Does nothing if the run changed
- * nothing.
+ * Writes the audit record (who changed what, when and why) on each machine that the run touched, and on the FE
+ * machines, which outlive most others. If a touched machine is leaving the cluster or still runs a step, writes it on
+ * every locked machine. Does nothing if the run changed nothing.
  */
 export async function recordRun(
   { desired: { cluster }, provenance, secrets, signal, mode, generatedFolder }: RunOptions,
@@ -42,14 +43,8 @@ export async function recordRun(
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (hostsWithFreedLock.length === 0 && begun.length === 0) return {};
   const subject =
-    mode === 'deploy' &&
-    provenance.commit !== '' &&
-    (await gitOutput(generatedFolder, 'log', '-1', '--no-show-signature', '--format=%s', provenance.commit));
-  const record: AuditRecord = {
-    ...redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets),
-    ...(subject ? { subject: redactData(subject.trim(), secrets) } : {}),
-    ...(removedWhileUnreachable.length > 0 && { removed_while_unreachable: removedWhileUnreachable }),
-  };
+    mode === 'deploy' && provenance.commit !== '' && (await titleOfCommit(generatedFolder, provenance.commit));
+
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
   const locking = hostsWithFreedLock.map(host =>
     nullOnDeployError(machines.open(host).then(session => session.lock())),
@@ -58,14 +53,31 @@ export async function recordRun(
   const stays = (address: string | null): boolean =>
     address !== null && machines.lockedHosts.has(address) && cluster.hosts.some(host => host.address === address);
   const isCertain = begun.every(({ step, outcome }) => stays(step.host) && outcome !== 'running');
-  const keepers = new Set([
+  const changedHosts = new Set([
     ...begun.flatMap(({ step }) => step.host ?? []),
     ...(isCertain ? [] : machines.lockedHosts),
     ...hostsWithFreedLock.map(host => host.address),
   ]);
+  const frontendHosts = cluster.hosts.flatMap(({ address, fe }) => (fe !== null && stays(address) ? address : []));
+  const keepers = new Set([...changedHosts, ...frontendHosts]);
+
+  const record: AuditRecord = {
+    ...redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets),
+    ...(subject ? { subject: redactData(subject, secrets) } : {}),
+    ...(keepers.size > changedHosts.size && { changed_hosts: [...changedHosts] }),
+    ...(removedWhileUnreachable.length > 0 && { removed_while_unreachable: removedWhileUnreachable }),
+  };
   const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
   updateRunState(state, { notes: await awaitRecord(kept, signal) });
   return { record };
+}
+
+/** GitHub's merge commit has the title of its pull request in the body. */
+async function titleOfCommit(folder: string, commit: string): Promise<string> {
+  const message = await gitOutput(folder, 'log', '-1', '--no-show-signature', '--format=%s%n%b', commit);
+  const [subject = '', title = ''] = (message ?? '').split('\n').map(line => line.trim());
+  const [, number] = /^Merge pull request (#\d+) from /.exec(subject) ?? [];
+  return number === undefined || title === '' ? subject : `${title} (${number})`;
 }
 
 /**
@@ -79,7 +91,7 @@ export async function awaitRecord(writing: Promise<string[]>, signal: AbortSigna
 }
 
 export interface RunHistory {
-  /** The audit records, newest first. Each run appears once, with the hosts that store its record. */
+  /** The audit records, newest first. Each run appears once, with its hosts. */
   readonly runs: readonly StoredRecord[];
   /** Why machines could not be asked, by address. */
   readonly errorsByAddress: ReadonlyMap<string, DeployError>;
@@ -91,11 +103,17 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   const machines = clusterMachinesForHosts(hosts, options);
   try {
     await machines.observeMachines();
-    return { runs: await readRecordsOfHosts(machines, hosts), errorsByAddress: machines.unreached };
+    const runs = runsOfChosenHosts(await readRecordsOfHosts(machines, hosts), options.request);
+    return { runs, errorsByAddress: machines.unreached };
   } finally {
     await machines.close();
   }
 }
+
+export const runsOfChosenHosts = (runs: readonly StoredRecord[], request: RunRequest): StoredRecord[] =>
+  runs
+    .map(run => ({ ...run, hosts: run.hosts.filter(address => requestIncludesHost(request, address)) }))
+    .filter(run => run.hosts.length > 0);
 
 /** Returns each run once, newest first. A machine that does not answer is added to `machines.unreached`. */
 export async function readRecordsOfHosts(
@@ -116,6 +134,7 @@ export async function readRecordsOfHosts(
 
 /** The copies of `exec` and `doctor --fix` differ: each has the steps and the outcome of its own machine. */
 function withCopy(known: StoredRecord | undefined, copy: AuditRecord, address: string): StoredRecord {
+  if (Array.isArray(copy.changed_hosts)) return { ...copy, hosts: copy.changed_hosts };
   if (known === undefined) return { ...copy, hosts: [address] };
   const others = copy.steps.filter(
     step => !known.steps.some(one => one.title === step.title && one.outcome === step.outcome),

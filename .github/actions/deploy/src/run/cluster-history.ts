@@ -9,7 +9,7 @@ import { desiredAndDeployedFileReaders } from '../remote/repository/settings-dif
 import { addressRangeText } from '../report/addresses.ts';
 import type { ClusterHistory } from '../report/history-screen.ts';
 import { findUnrecordedEvents } from '../report/unrecorded-events.ts';
-import { readRecordsOfHosts } from './audit-records.ts';
+import { readRecordsOfHosts, runsOfChosenHosts } from './audit-records.ts';
 import { ClusterMachines, initialObservedState } from './cluster-machines.ts';
 import { addFactsOfRunningNodes, hasLeader } from './planner-facts.ts';
 import type { RunOptions } from './run-state.ts';
@@ -48,7 +48,7 @@ export async function readClusterHistory(
       ),
     ];
     return {
-      runs: runs.map(run => ({ ...run, hosts: run.hosts.filter(isChosen) })).filter(run => run.hosts.length > 0),
+      runs: runsOfChosenHosts(runs, options.request),
       ...redactData({ events: events.filter(event => event.hosts.some(isChosen)), gaps }, options.secrets),
       problems: unreached.flatMap(([address, { problem }]) => (isChosen(address) ? problem : [])),
     };

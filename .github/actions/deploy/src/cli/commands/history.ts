@@ -27,7 +27,7 @@ export const HISTORY_COMMAND: CommandDefinition = {
     hideOptions(
       withClusterOptions(command)
         .option(...SHARED_OPTIONS.hosts)
-        .option('--since <age>', 'everything of this time, such as 12h or 2d')
+        .option('--since <age>', 'everything of this time, such as 12h or 2d, or since a date')
         .option('--details', 'every run with its steps')
         .option('--json', 'the records of the runs as JSON')
         .option('--wide'),

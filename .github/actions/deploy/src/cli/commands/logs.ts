@@ -245,7 +245,7 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
         .addOption(
           new Option(
             '--since <age>',
-            'all lines of this time, such as 30m or 1d, also from rotated and audit logs',
+            'all lines of this time, such as 30m or 1d, or since a date, also from rotated and audit logs',
           ).conflicts(['follow', 'address', 'json']),
         )
         .option('--grep <pattern>', 'only lines with this text, ignoring case')

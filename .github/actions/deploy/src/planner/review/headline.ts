@@ -79,7 +79,8 @@ export function planHeadline(
     ...(hostKeyChangeCount === 0 ? [] : ['changes which host keys are trusted']),
   ];
   const restarts = steps.filter(step => RESTART_ACTIONS.has(step.action));
-  if (restarts.length > 0) return [...parts, `restarts ${nodesOf(restarts)}${reasonOf(restarts)}`].join('; ');
+  if (restarts.length > 0)
+    return [...parts, `restarts ${nodesOf(restarts)}${placeOfOnlyNode(restarts)}${reasonOf(restarts)}`].join('; ');
   // The headline of a stop, start, reboot or change of role need not add "restarts no node".
   const isTask =
     rebooted.size > 0 ||
@@ -289,6 +290,10 @@ function nodesOf(steps: readonly Step[]): string {
   const be = nodes.length - fe;
   return [...(fe > 0 ? [plural(fe, 'FE')] : []), ...(be > 0 ? [plural(be, 'BE')] : [])].join(' and ');
 }
+
+/** Returns ` on 10.0.0.2` if all steps are about one node; otherwise ''. */
+const placeOfOnlyNode = ([first, ...others]: readonly Step[]): string =>
+  others.every(({ host, service }) => host === first?.host && service === first.service) ? ` on ${first?.host}` : '';
 
 /** The reasons of several restarts may take so many characters of the headline together. */
 const LONGEST_REASONS = 100;

@@ -12,6 +12,7 @@ since=$1 until=$2 text=$3 task=$4
 shift 4
 
 # An FE writes `2026-01-02 03:04:05.678+08:00`, also as the first field of JSON, and its JVM `[2026-01-02T03:04:05.678+0800]`.
+# In fe.warn.log, most lines begin with a space (Log4jConfig.java).
 # A BE writes `I20260102 03:04:05.678901` or `I0102 …` in its container's time zone, which the line does not name.
 times='
 function seconds(y, m, d, clock) {
@@ -20,7 +21,7 @@ function seconds(y, m, d, clock) {
   return d * 86400 + substr(clock, 1, 2) * 3600 + substr(clock, 4, 2) * 60 + substr(clock, 7, 2)
 }
 function time_of(line,  t, y) {
-  sub(/^(\[|[{]"@timestamp":")/, "", line)
+  sub(/^( |\[|[{]"@timestamp":")/, "", line)
   if (line ~ /^20[0-9][0-9]-[0-9][0-9]-[0-9][0-9][ T][0-9][0-9]:/) {
     t = seconds(substr(line, 1, 4) + 0, substr(line, 6, 2) + 0, substr(line, 9, 2) + 0, substr(line, 12))
     line = substr(line, 20); sub(/^[.,][0-9]+/, "", line); sub(/:/, "", line)
@@ -56,7 +57,7 @@ lines_of_log() {
   # shellcheck disable=SC2016 # for awk
   unpack "$1" | nice awk -v since="$since" -v written="$written" -v zone="$(zone_of "$1" "$written")" "$times"'
     {
-      start = substr($0, 1, substr($0, 1, 1) == "{" ? 34 : 19)
+      start = substr($0, 1, substr($0, 1, 1) == "{" ? 34 : 20)
       if (start != known) { known = start; t = time_of(substr($0, 1, 60)); if (t) is_old = t < since }
       if (!is_old) print
     }'

@@ -31,14 +31,19 @@ done
 # The lines come from GlobalStateMgr.transferToLeader, ConfigBase.setMutableConfig and AuditLogBuilder.
 time='^([0-9-]{10}) ([0-9:.]+(Z|[+-][0-9:]{5}))'
 plain='-?[0-9.]+|true|false'
+# Clients put comments in front of a statement, and the audit log writes a line break as `\n`.
+gap='([[:space:]]|\\[nrt]|\/\*([^*]|\*+[^*\/])*\*+\/|--([^\\]|\\[^n])*\\n)'
 {
   search fe.log 'leader finished to replay journal' 'set config '
-  search fe.audit.log 'Stmt=set global '
+  search fe.audit.log global
 } | sed -nE "
   /^unread [a-z.]+\$/p
   s/$time INFO .*\] leader finished to replay journal.*/leader \1T\2/p
   s/$time INFO .*\] set config ([A-Za-z0-9_]+) to ($plain)\$/config \1T\2 \4 \5/p
   s/$time INFO .*\] set config ([A-Za-z0-9_]+) to .*/config \1T\2 \4/p
-  s/$time .*\|State=OK\|.*\|Stmt=set global +\`?([a-z0-9_]+)\`? *= *($plain)[ ;]*\|.*/variable \1T\2 \4 \5/Ip
-  s/$time .*\|State=OK\|.*\|Stmt=set global +\`?([a-z0-9_]+).*/variable \1T\2 \4/Ip
+  /\|State=OK\|(.*\|)?Stmt=/!d
+  s/\|Stmt=$gap*set$gap*(global$gap+|@@global\.)/\n/I
+  s/^([^\n]*)\|User=([^|\n]*)[^\n]*\n/\1\n\2\n/
+  s/$time .*\n(.*)\n\`?([a-z0-9_]+)\`? *:?= *($plain)[ ;]*\|.*/variable \1T\2 \5 \6 \4/Ip
+  s/$time .*\n(.*)\n\`?([a-z0-9_]+).*/variable \1T\2 \5 - \4/Ip
 " | sort -r -k 2 | awk '$1 == "leader" || $1 == "unread" || ++count[$1, $3] <= 10'

@@ -14,6 +14,8 @@ export interface LoggedChange {
   readonly name: string;
   /** Null if it is a text, which may be a secret. */
   readonly value: string | null;
+  /** The StarRocks user who has sent a SET GLOBAL. */
+  readonly user?: string;
 }
 
 /** When things have happened on a machine. Times are milliseconds since 1970, by the clock of this computer. */
@@ -48,11 +50,12 @@ export async function readMachineTraces(
   const here = (ms: number): number => ms - machine.clock_skew_ms;
   const bootMs = bootTimeMs(linesOf('uptime').at(-1)?.join(' ') ?? '', Number(linesOf('now').at(-1)?.[0]) * 1000);
   const changes = (['config', 'variable'] as const).flatMap(kind =>
-    linesOf(kind).map(([time = '', name = '', value = null]) => ({
+    linesOf(kind).map(([time = '', name = '', value = '-', ...user]) => ({
       kind,
       atMs: here(Date.parse(time)),
       name,
-      value: holdsSecret(name, value ?? '') ? null : value,
+      value: value === '-' || holdsSecret(name, value) ? null : value,
+      ...(user.join('') !== '' && { user: user.join(' ') }),
     })),
   );
   return {
