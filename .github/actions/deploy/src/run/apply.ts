@@ -12,6 +12,7 @@ import { addressRangeText } from '../report/addresses.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
+import { recordCommit, recordingCommitFirst } from './record-commit.ts';
 import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
@@ -60,7 +61,9 @@ export async function applyPlan(
   });
   const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) =>
     (await jobs.waitBeforeSteps(steps, v)) || (await prepareBeforeSteps(steps));
-  const done = await converge(cluster, fleet, start, request, {
+  const isDeploy = request.intent === 'converge';
+  const recording = isDeploy ? recordingCommitFirst(fleet, () => recordCommit(cluster, machines, world)) : fleet;
+  const done = await converge(cluster, recording, start, request, {
     approved: approval,
     onProgress,
     signal,

@@ -15,7 +15,7 @@ import { ANSWERED_BY_LEADER } from '../remote/starrocks/session-variables.ts';
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
 import { SqlSession } from '../remote/starrocks/sql-session.ts';
 import { ClientSession, type FrontendConnectionSettings, STATEMENT_INTERVAL_MS } from './client-session.ts';
-import type { FleetOperations } from './converge-types.ts';
+import { type FleetOperations, wrapFleet } from './converge-types.ts';
 
 interface ProbesOptions extends FrontendConnectionSettings {
   /** Address of the FE that leads now. */
@@ -66,12 +66,7 @@ export class ClientProbes {
    * Returns a wrapper of `fleet` that tells the probes which FE is the leader, and which FEs the run stops on purpose.
    */
   watch(fleet: FleetOperations): FleetOperations {
-    return {
-      get lockedHosts() {
-        return fleet.lockedHosts;
-      },
-      logs: (host, service, lineCount) => fleet.logs(host, service, lineCount),
-      withLoads: (world, kinds) => fleet.withLoads(world, kinds),
+    return wrapFleet(fleet, {
       observe: async (before, what) => {
         const world = await fleet.observe(before, what);
         const leader = world.cluster.known ? world.cluster.value.leader : null;
@@ -79,7 +74,7 @@ export class ClientProbes {
         return world;
       },
       run: (operation, then, told) => this.#during(operation, () => fleet.run(operation, then, told)),
-    };
+    });
   }
 
   /** Returns true from the moment when the run stops this FE until it has answered a probe again. */

@@ -74,3 +74,18 @@ export interface ConvergeOptions {
     explain(problem: Problem, v: ClusterView): Promise<Problem>;
   };
 }
+
+/** Returns a fleet that has these methods of its own, and passes the others on. */
+export const wrapFleet = (
+  fleet: FleetOperations,
+  own: Partial<Pick<FleetOperations, 'run' | 'observe'>>,
+): FleetOperations => ({
+  get lockedHosts() {
+    return fleet.lockedHosts;
+  },
+  logs: (host, service, lineCount) => fleet.logs(host, service, lineCount),
+  withLoads: (world, kinds) => fleet.withLoads(world, kinds),
+  observe: (before, what) => fleet.observe(before, what),
+  run: (operation, then, told) => fleet.run(operation, then, told),
+  ...own,
+});

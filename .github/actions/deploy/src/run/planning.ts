@@ -26,9 +26,15 @@ import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
  * @throws DeployError if a machine has a deployment that this run must not replace
  */
 export async function checkLastDeployAndPlan(options: RunOptions, world: World): Promise<Plan> {
-  await checkMarkers(options, world);
-  return makeLockablePlan(options.desired.cluster, world, options.request);
+  const plan = makeLockablePlan(options.desired.cluster, world, options.request);
+  const request = changesWholeCluster(plan) ? { ...options.request, hosts: null } : options.request;
+  await checkMarkers({ ...options, request }, world);
+  return plan;
 }
+
+/** Such a step applies a part of cluster.yaml that no machine has in its files, whatever `--hosts` has chosen. */
+const changesWholeCluster = ({ waves }: Plan): boolean =>
+  waves.some(({ steps }) => steps.some(({ action }) => ['variables', 'volume', 'password', 'user'].includes(action)));
 
 /** @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT */
 export async function checkMarkers(options: RunOptions, world: World): Promise<void> {
@@ -51,11 +57,12 @@ export async function checkMarkers(options: RunOptions, world: World): Promise<v
 }
 
 /** Returns a warning for each deploy from another branch that this plan may undo. */
-export async function undoneDeployWarnings(options: RunOptions, world: World, { waves }: Plan): Promise<string[]> {
+export async function undoneDeployWarnings(options: RunOptions, world: World, plan: Plan): Promise<string[]> {
   if (options.request.intent !== 'converge') return [];
-  const changed = new Set(waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
+  const isWholeCluster = changesWholeCluster(plan);
+  const changed = new Set(plan.waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
   const deployed = Object.entries(world.hosts).flatMap(([address, answer]) => {
-    const machine = answer.known && changed.has(address) ? answer.value : null;
+    const machine = answer.known && (isWholeCluster || changed.has(address)) ? answer.value : null;
     return machine?.last_deploy ? [{ address, machine, marker: machine.last_deploy }] : [];
   });
   const history = new DeployedHistory(options.generatedFolder);
@@ -65,7 +72,7 @@ export async function undoneDeployWarnings(options: RunOptions, world: World, { 
     if (deploy === null || (await history.contains(marker, options.desired.cluster))) return [];
     const isOnMachines = (cluster: ClusterJson): boolean =>
       machines.every(({ address, machine }) => hasFilesOfCluster(cluster, address, machine));
-    if ((await history.findSince(marker, isOnMachines)) !== null) return [];
+    if (!isWholeCluster && (await history.findSince(marker, isOnMachines)) !== null) return [];
     const where = addressRangeText(machines.map(({ address }) => address));
     return `The files on ${where} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
   });

@@ -174,6 +174,8 @@ const kinds: Readonly<Record<string, unknown>> = {
   ...Object.fromEntries(sqlReconcilers.map(([, entry]) => [entry.kind, entry])),
 };
 
+export const SQL_STATEMENT_KINDS: readonly string[] = Object.keys(kinds);
+
 export type BlacklistStatement = Extract<SqlStatement, OnBlacklists>;
 
 export type LoadStatement = Extract<SqlStatement, OnLoads>;

@@ -25,6 +25,9 @@ do_refresh() {
   remove_unused_secrets
 }
 
+# markDeploy MARKER
+do_markDeploy() { mark_deploy "$1"; }
+
 # writeLoads < the record of loads. The machine may be switched off right afterwards.
 do_writeLoads() { { put "$dir/state/fe/loads" <"$payload" && sync "$dir/state/fe/loads" "$dir/state/fe"; } || die "$dir/state/fe/loads cannot be written"; }
 

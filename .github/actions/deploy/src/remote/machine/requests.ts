@@ -87,7 +87,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     operation.expected_digest ?? '',
     operation.digest,
     host.digest,
-    marker(deployed),
+    deployMarkerText(deployed),
     dataMounts(host, operation.service).join('\n'),
     String(gracefulExitSeconds(operation)),
     nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
@@ -96,7 +96,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   ],
   refresh: ({ only_paths }, host, deployed) => [
     host.digest,
-    marker(deployed),
+    deployMarkerText(deployed),
     ...(only_paths ?? host.files.map(file => file.path)),
   ],
   writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
@@ -134,7 +134,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     container_id,
     digest,
     host.digest,
-    marker(deployed),
+    deployMarkerText(deployed),
     ...pathsOf(host, service),
   ],
   restoreFile: ({ service, expected_digest, file }, host, deployed) => [
@@ -158,7 +158,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     started_at,
     digest,
     host.digest,
-    marker(deployed),
+    deployMarkerText(deployed),
     conf_path,
   ],
   decline: ({ service, expected_digest, digest }) => [service, expected_digest, digest],
@@ -167,13 +167,13 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     expected_digest,
     digest,
     String(bytes),
-    marker(deployed),
+    deployMarkerText(deployed),
   ],
   restart: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
   stop: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
   removeContainer: ({ service, expected_digest }) => [service, expected_digest],
   retire: ({ service, folders }, host, deployed) => [
-    marker(deployed),
+    deployMarkerText(deployed),
     serviceStateFolder(host, service),
     copyOf(host, service),
     ...folders,
@@ -306,7 +306,7 @@ const copiesOf = ({ fe, be }: CompiledHost): string[] =>
 const copyOf = (host: CompiledHost, service: ServiceName): string =>
   foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? serviceStateFolder(host, service);
 
-function marker({ cluster, lockOwner, repository }: SessionRequestContext): string {
+export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequestContext): string {
   const { commit, run } = lockOwner;
   return JSON.stringify({
     cluster: cluster.cluster,

@@ -16,6 +16,7 @@ import { operationError, preRebootCommandError, pullError } from './operation-er
 import ownPathsScript from './own-paths.sh';
 import { type SessionRequest, type SessionResponse, ShellRequestChannel } from './request-channel.ts';
 import {
+  deployMarkerText,
   gracefulExitSeconds,
   isDataMoveOperation,
   ON_DEMAND_SCRIPTS,
@@ -53,6 +54,8 @@ export interface MachineSession {
   logs(service: ServiceName, lines: number): Promise<string>;
   /** Stores a run's audit record on the machine, which keeps the newest fifty, and ends the session. */
   record(text: string): Promise<void>;
+  /** Records this run's commit as the machine's last deploy. */
+  markDeploy(): Promise<void>;
   /** Writes the times of the last backups for the Prometheus on this machine. */
   writeBackups(text: string): Promise<void>;
   /** Replaces this machine's copy of the record of restores. */
@@ -185,6 +188,11 @@ export async function openMachineSession(
       frames.release();
       const { exitCode, output } = await kept;
       if (exitCode !== 0) throw operationError(host, 'record', say(output));
+    },
+    markDeploy: async () => {
+      const request = { operationName: 'markDeploy', args: [deployMarkerText(context)] };
+      const { exitCode, output } = await ask(request, 'the commit was recorded', query);
+      if (exitCode !== 0) throw operationError(host, 'recording the commit', say(output));
     },
     writeBackups: async text => {
       const { exitCode, output } = await ask(
