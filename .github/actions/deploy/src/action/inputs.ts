@@ -85,6 +85,7 @@ export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
     databaseNames: stepInput('databases'),
     restoreSource: stepInput('from'),
     what: stepInput('what'),
+    ...(mode !== 'restore' && stepInput('what') === 'revert-secrets' && { what: '', revertsSecrets: true }),
     ...(mode === 'recover' && recoveryInputs()),
     getNewPassword: async () => ({ envName: null, value: secretInput('starrocks-password-new') }),
   };

@@ -54,7 +54,18 @@ interface VerbDescription {
 }
 
 /** The inputs that say what a verb acts on. */
-export type VerbInput = 'hosts' | 'service' | 'before' | 'what' | 'from' | 'databases' | 'lost' | 'accept-loss';
+export type VerbInput =
+  | 'hosts'
+  | 'service'
+  | 'before'
+  | 'what'
+  | 'from'
+  | 'databases'
+  | 'lost'
+  | 'accept-loss'
+  | 'revert-secrets';
+
+const WITH_SECRETS = ['hosts', 'service', 'revert-secrets'] as const;
 
 const byHand = { kind: 'change', needsReason: true } as const;
 
@@ -77,6 +88,7 @@ const DESCRIPTIONS = {
     startsServices: true,
     deploysFiles: true,
     appliesWholeClusterYaml: true,
+    inputs: WITH_SECRETS,
     summary: 'deploy generated/ to the machines, and verify the result',
     confirmationQuestion: 'Do this?',
   },
@@ -84,6 +96,7 @@ const DESCRIPTIONS = {
     ...byHand,
     intent: 'restart',
     startsServices: true,
+    inputs: WITH_SECRETS,
     summary: 'do a rolling restart, even if nothing differs',
     confirmationQuestion: 'Restart them?',
   },
@@ -183,6 +196,7 @@ const DESCRIPTIONS = {
     stopsNoServingNode: true,
     startsServices: true,
     skipsClusterVerification: true,
+    inputs: WITH_SECRETS,
     summary: 'start stopped services in safe order',
     confirmationQuestion: 'Start them?',
   },

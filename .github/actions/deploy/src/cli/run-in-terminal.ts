@@ -140,6 +140,7 @@ export interface TerminalOptions {
   /** For `recover`: the machines that are gone. */
   readonly lost?: string;
   readonly acceptLoss?: boolean;
+  readonly revertSecrets?: boolean;
   /** Print the full report, instead of a summary that fits on one screen. */
   readonly details?: boolean;
   /** Like `details`, and also prints every column of SHOW FRONTENDS and SHOW BACKENDS. */
@@ -212,6 +213,7 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
     beforeRebootCommand: options.before ?? '',
     lostHosts: options.lost ?? '',
     acceptsLoss: options.acceptLoss === true,
+    revertsSecrets: options.revertSecrets === true,
     databaseNames: options.databases ?? '',
     restoreSource: options.from ?? '',
     what: options.what ?? '',
@@ -251,7 +253,7 @@ export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefiniti
       summary,
       run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, options),
       ...own,
-      declareOptions: command => hideOptionsNotTaken(verb, (own.declareOptions ?? addMutatingCommandOptions)(command)),
+      declareOptions: command => fitOptionsToVerb(verb, (own.declareOptions ?? addMutatingCommandOptions)(command)),
     };
   return {
     name: verb,
@@ -266,7 +268,10 @@ export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefiniti
 }
 
 /** Keeps options out of the help of a verb that refuses or ignores them. Its refusal says what it takes. */
-function hideOptionsNotTaken(verb: Verb, command: Command): Command {
+function fitOptionsToVerb(verb: Verb, command: Command): Command {
+  if (inputsOfVerb(verb).includes('revert-secrets'))
+    command.option('--revert-secrets', 'use the secrets in your environment even if a run has replaced them');
+
   const refused = (['hosts', 'service'] as const).filter(name => !inputsOfVerb(verb).includes(name));
   return hideOptions(command, VERB_DESCRIPTIONS[verb].stopsNoServingNode ? [...refused, 'check-writes'] : refused);
 }

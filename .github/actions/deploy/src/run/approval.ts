@@ -39,6 +39,7 @@ const isApproval = (value: unknown): value is Approval =>
   value['format'] === 1 &&
   typeof value['tree'] === 'string' &&
   typeof value['digest'] === 'string' &&
+  Array.isArray(value['secrets'] ?? []) &&
   Array.isArray(value['steps']) &&
   value['steps'].every(isStep);
 

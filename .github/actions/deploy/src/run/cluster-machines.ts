@@ -23,6 +23,7 @@ import type { SqlStatement } from '../planner/world/sql-operations.ts';
 import type { ClusterStatusRows } from '../planner/world/status-rows.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
 import { MachineConnections } from '../remote/machine/connections.ts';
+import { NodeSecrets } from '../remote/machine/node-secrets.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
 import { type ClusterLock, MachineSessions } from '../remote/machine/sessions.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
@@ -59,6 +60,7 @@ export class ClusterMachines implements FleetOperations {
   readonly #hosts: Map<string, CompiledHost>;
   readonly connections: MachineConnections;
   readonly #sessions: MachineSessions;
+  readonly nodeSecrets: NodeSecrets;
   readonly liveCluster: LiveCluster;
   readonly #recovery: RecoveryObserver | null;
   readonly #signal: AbortSignal | undefined;
@@ -81,6 +83,8 @@ export class ClusterMachines implements FleetOperations {
     const beforeChange = () => this.#sessions.confirmLocks();
     const reconnect = () => this.#sessions.reconnect([...this.#hosts.values()]);
     this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism, beforeChange, reconnect });
+    const { revertsSecrets = false } = request;
+    this.nodeSecrets = new NodeSecrets(cluster.hosts, service_secrets, revertsSecrets ? 'revert' : 'keep newer');
     this.#sessions = new MachineSessions(this.connections, {
       cluster,
       filesByHost,
@@ -88,10 +92,11 @@ export class ClusterMachines implements FleetOperations {
       repository,
       secrets,
       service_secrets,
+      nodeSecrets: this.nodeSecrets,
       counters: sshOptions.counters,
       signal: sshOptions.signal,
     });
-    const volume = cluster.shared_data && volumeSettings(cluster.shared_data, service_secrets);
+    const volume = cluster.shared_data && { ...volumeSettings(cluster.shared_data, service_secrets), revertsSecrets };
     this.liveCluster = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
     this.#recovery = request.intent === 'recover' ? new RecoveryObserver(this.connections, this.liveCluster) : null;
   }

@@ -34,6 +34,7 @@ import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveRe
 import { isUnreachedHostProblem } from '../report/verdict.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
+import { approvableSecrets, secretClauses, secretWarnings } from './secret-changes.ts';
 
 /** The options of a run that its report shows. */
 type ReportOptions = Pick<
@@ -64,6 +65,7 @@ export function buildRunReport(
   const steps = [...(state.plan?.waves.flatMap(wave => wave.steps) ?? []), ...refused];
   const plan =
     state.worldBefore === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.worldBefore, steps);
+  const { secrets } = state;
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
   const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
   return {
@@ -80,10 +82,10 @@ export function buildRunReport(
     started: state.started.toISOString(),
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,
-    approval: state.plan === null ? null : approvalForPlan(cluster, state.plan),
+    approval: state.plan === null ? null : approvalForPlan(cluster, state.plan, secrets && approvableSecrets(secrets)),
     outcome: outcome(options, state),
     ...(failsAfterSteps(state) && { partial: true }),
-    ...(plan !== null && { headline: plan.headline }),
+    ...(plan !== null && { headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; ') }),
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(onlyObserves && state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world) }),
     ...machinesAfterStart(options, state),
@@ -101,6 +103,7 @@ export function buildRunReport(
     dangers: mergeSentencesAcrossHosts(
       [
         ...(options.warnings ?? []),
+        ...(secrets ? secretWarnings(cluster, secrets) : []),
         ...(onlyObserves ? [] : (plan?.dangers ?? [])),
         ...dangers(options, state),
         ...obsoleteComposeFileWarnings(options, state.worldBefore),

@@ -62,6 +62,8 @@ export interface RunInput {
   readonly lostHosts?: string;
   /** `recover`: give up what the metadata has missed. */
   readonly acceptsLoss?: boolean;
+  /** Give the cluster the secrets of this run even if an earlier run has replaced them. */
+  readonly revertsSecrets?: boolean;
   /** `backup` and `restore`: names, separated by commas or blanks; '' or absent for the choice of cluster.yaml. */
   readonly databaseNames?: string;
   /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
@@ -147,6 +149,7 @@ export const verbInputsOf = (input: RunInput): Readonly<Record<VerbInput, string
   databases: input.databaseNames ?? '',
   lost: input.lostHosts ?? '',
   'accept-loss': input.acceptsLoss === true ? 'yes' : '',
+  'revert-secrets': input.revertsSecrets === true ? 'yes' : '',
 });
 
 /** @throws DeployError E_INPUT for an input that the verb does not take */
@@ -198,7 +201,7 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvi
 }
 
 function requestOf(
-  { mode, hosts, service, beforeRebootCommand = '', lostHosts = '', acceptsLoss = false }: RunInput,
+  { mode, hosts, service, beforeRebootCommand = '', lostHosts = '', acceptsLoss = false, revertsSecrets }: RunInput,
   { cluster }: DesiredState,
 ): RunRequest {
   const { intent } = VERB_DESCRIPTIONS[mode];
@@ -211,6 +214,7 @@ function requestOf(
     hosts: hosts.length === 0 ? null : new Set(hosts),
     service: serviceOf(service, cluster),
     intent,
+    ...(revertsSecrets === true && { revertsSecrets }),
     ...(beforeRebootCommand.trim() !== '' && { commandBeforeReboot: beforeRebootCommand }),
     ...(intent === 'recover' && { recovery: { lost: new Set(splitList(lostHosts)), acceptsLoss } }),
   };

@@ -10,6 +10,7 @@ import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import type { SecretChanges } from '../remote/machine/node-secrets.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
 import type { ExternalBackupSource } from '../remote/repository/external-backups.ts';
 import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
@@ -53,6 +54,8 @@ export interface RunState {
   /** The most recently observed state of the machines and the cluster. */
   world: World | null;
   plan: Plan | null;
+  /** Absent until the run has made a plan. */
+  secrets?: RunSecrets;
   records: readonly StepRecord[];
   /** Machines whose lock was freed. */
   hostsWithFreedLock: readonly CompiledHost[];
@@ -78,6 +81,12 @@ export interface RunState {
   explicitOutcome: RunOutcome | null;
   /** The machines' answers for the diagnosis, if they were probed before the end of the run. */
   earlyProbeAnswers?: ReadonlyMap<string, ProbeAnswer>;
+}
+
+/** How the secrets of a run differ from those of the cluster. */
+export interface RunSecrets {
+  readonly ofBucket: SecretChanges;
+  readonly ofNodes: SecretChanges;
 }
 
 export const newRunState = (): RunState => ({

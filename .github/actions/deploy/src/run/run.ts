@@ -49,6 +49,7 @@ import {
 } from './planning.ts';
 import { collectLogs, diagnoseRun, preflight, preflightWarnings, probeForDiagnosisEarly } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
+import { checkSecretsAreApproved, compareSecrets } from './secret-changes.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
 import { stoppedNodeWarnings } from './stopped-nodes.ts';
 import { withUnfinishedWork } from './unfinished-work.ts';
@@ -141,6 +142,7 @@ async function showStatus(run: Run, observed: World): Promise<void> {
   const world = await askRunningNodes(run, observed);
   updateRunState(state, { problems: otherClusterProblems(cluster, world) });
   if (!isLocked(world)) updateRunState(state, planUndeployedChanges(cluster, world, options.request, state.problems));
+  updateRunState(state, { secrets: await compareSecrets(options, run.machines, world, { waves: [] }) });
   await verifyClusterAndBackups(run, state.plan?.waves.flatMap(wave => wave.steps) ?? []);
 }
 
@@ -241,6 +243,7 @@ async function makePlan(run: Run, observed: World): Promise<{ readonly world: Wo
     if (listedLoads(world).length > known) plan = await checkLastDeployAndPlan(options, world);
   }
   updateRunState(state, { worldBefore: world, world, plan, notes: await undoneDeployWarnings(options, world, plan) });
+  updateRunState(state, { secrets: await compareSecrets(options, machines, world, plan) });
   return { world, plan };
 }
 
@@ -282,6 +285,10 @@ async function lockAndApply(run: Run, before: World, first: Plan): Promise<reado
   if (plan.problems.length > 0) return plan.problems;
   const danger = plan.digest === first.digest ? null : checkPlanIsSafe(options, world, plan);
   if (danger !== null) return [danger];
+  const secrets = await compareSecrets(options, machines, world, plan);
+  updateRunState(state, { secrets });
+  const unapproved = checkSecretsAreApproved(options, secrets);
+  if (unapproved !== null) return [unapproved];
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
   const { isDone, ...done } = await applyPlan(options, machines, clients, world, plan);
   updateRunState(state, done);

@@ -93,7 +93,8 @@ function matchFrom(pattern: RegExp, text: string, start: number): RegExpExecArra
 }
 
 const valuesOfForm = (form: RegExp, entry: string): TextRange[] =>
-  matchesOf(form, entry).flatMap(({ groups: { name, value = '' } = {}, indices }) => {
+  matchesOf(form, entry).flatMap(({ groups = {}, indices }) => {
+    const { name, value = '' } = groups;
     const [start, end] = indices?.groups?.['value'] ?? [0, 0];
     const isSecret = (name === undefined || isSecretName(name)) && !HARMLESS_VALUE.test(value);
     return isSecret ? { start, end } : [];

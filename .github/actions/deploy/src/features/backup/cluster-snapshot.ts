@@ -1,3 +1,9 @@
+import {
+  adviceForOutdatedSecrets,
+  bucketKeyVariables,
+  describeOutdatedSecrets,
+} from '../../planner/world/outdated-secrets.ts';
+import { readStorageVolume } from '../../remote/starrocks/storage-volume.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
 import { type Backup, backupName, utcMinuteText } from './decide/manifest.ts';
@@ -15,14 +21,14 @@ import {
  */
 export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConclusion> {
   const { access, options, notes } = run;
-  const { bucket, sql, settings } = access;
+  const { sql, settings } = access;
   let newest = await newestClusterSnapshot(sql, settings);
   run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
   const before = await run.backups();
   if (options.dryRun) return { headline: `StarRocks would keep a snapshot of the cluster in ${settings.location}` };
   await access.tryBucket();
   await run.step([{ item: 'backup', name: 'the snapshot of the cluster' }], async () => {
-    await access.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
+    await access.underLock(() => enableWithCurrentKeys(run));
     newest = await newestClusterSnapshot(sql, settings);
     if (newest !== null) {
       const name = backupName(newest.createdAt);
@@ -56,3 +62,17 @@ async function deleteOlderSnapshotRecords(
 
 const SNAPSHOT_LIMITS_NOTE =
   'A cluster snapshot saves a lost cluster, and no single table. It holds the metadata: the data stays where it is, so protect that bucket too.';
+
+/** If tables and snapshots share their keys, a scheduled backup must not put back those that a deploy has replaced. */
+async function enableWithCurrentKeys({
+  access: { sql, settings, bucket },
+  options,
+  notes,
+}: BackupOrRestoreRun): Promise<void> {
+  const isOutdated = (await readStorageVolume(sql, settings))?.keys_of_run === 'outdated';
+  await enableClusterSnapshots(sql, { ...settings, isOutdated }, bucket.isByPath);
+  if (isOutdated)
+    notes.push(
+      `${describeOutdatedSecrets(bucketKeyVariables(options.desired.cluster))} ${adviceForOutdatedSecrets('deploy').hint}`,
+    );
+}

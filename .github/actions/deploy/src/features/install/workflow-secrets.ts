@@ -5,7 +5,12 @@
 import { join } from 'node:path';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { VERB_NAMES } from '../../base/verbs.ts';
-import { ownVariableName, secretVariablesNeededBy, secretVariablesOf } from '../../remote/repository/secrets.ts';
+import {
+  ownVariableName,
+  secretVariablesNeededBy,
+  secretVariablesOf,
+  secretVariablesUsedBy,
+} from '../../remote/repository/secrets.ts';
 import type { SecretGap } from '../../report/secret-gaps.ts';
 import { BUNDLED_WORKFLOWS } from './program-files.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
@@ -54,7 +59,7 @@ export function gitHubSecretsOf(cluster: ClusterJson | null, workflows: TextsByP
 
 /** Returns a workflow whose steps pass all that this cluster needs. @throws DeployError E_INPUT */
 export const withSecretsOfCluster = (path: string, text: string, cluster: ClusterJson): string =>
-  withVariables(path, text, step => missingVariablesOf(cluster, step));
+  withVariables(path, text, step => missingVariablesOf(cluster, step, secretVariablesUsedBy));
 
 /** Matches a line that fills a variable from the secret of the same name. */
 const SECRET_LINE = /^ +(\w+): \$\{\{ secrets\.\1 \}\}\r?\n/gm;
@@ -91,12 +96,12 @@ const withVariables = (path: string, text: string, wantedBy: (step: ActionStep) 
 const usualSecretOf = (variable: string, cluster: ClusterJson): string =>
   variable === cluster.password_env ? PASSWORD_SECRET : variable;
 
-function missingVariablesOf(cluster: ClusterJson, step: ActionStep): Variables {
+function missingVariablesOf(cluster: ClusterJson, step: ActionStep, wantedBy = secretVariablesNeededBy): Variables {
   const [given, dryRun] = [String(step.inputs['mode']), String(step.inputs['dry-run']) === 'true'];
   // An expression can be any verb.
   const verbs = VERB_NAMES.filter(verb => verb === given || given.includes('${{'));
   const missing = verbs
-    .flatMap(mode => secretVariablesNeededBy({ mode, dryRun }, cluster))
+    .flatMap(mode => wantedBy({ mode, dryRun }, cluster))
     .filter(variable => step.env !== null && passedValueOf(variable, cluster, step) === null);
   return Object.fromEntries(missing.map(variable => [variable, expressionOf(usualSecretOf(variable, cluster))]));
 }

@@ -22,6 +22,8 @@ export interface Approval {
   /** Digest of the plan, so that people can compare two plans. */
   readonly digest: string;
   readonly steps: readonly ApprovedStep[];
+  /** The environment variables whose secrets the run may change; absent if there are none. */
+  readonly secrets?: readonly string[];
 }
 
 interface Waves {
@@ -39,11 +41,13 @@ export const desiredStateDigest = (desired: ClusterJson): string => sha256(desir
 export const approvalForPlan = (
   desired: ClusterJson,
   { waves, digest }: { readonly digest: string } & Waves,
+  secrets: readonly string[] = [],
 ): Approval => ({
   format: 1,
   tree: desiredStateDigest(desired),
   digest,
   steps: approvable(desired, stepsOf(waves)),
+  ...(secrets.length > 0 && { secrets }),
 });
 
 /**

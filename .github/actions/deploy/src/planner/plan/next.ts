@@ -107,6 +107,7 @@ import {
 import {
   applyMemoryLimitsRule,
   postponeUnfixableSettingDriftRule,
+  postponeVolumeWithOutdatedKeysRule,
   replaceFilesWithoutRestartRule,
   saveFrontendPeerListsRule,
   skipDuringReleaseChange,
@@ -260,6 +261,7 @@ const ROLL_OUT: readonly Rule[] = [
   claimFoldersRule,
   updateRecordOfUncomparedBackendsRule,
   postponeUnfixableSettingDriftRule,
+  postponeVolumeWithOutdatedKeysRule,
   // Set global variables after the restarts, because a variable may exist only in the new release.
   skipDuringReleaseChange(sqlReconcileRule('variables')),
 ];

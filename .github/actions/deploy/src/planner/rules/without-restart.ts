@@ -24,6 +24,7 @@ import { memoize } from '../world/memoize.ts';
 import { isContainerRunning, isServing } from '../world/node-state.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
+import { adviceForOutdatedSecrets, isHeldByOutdatedKeys } from '../world/outdated-secrets.ts';
 import { hasNoNodes } from '../world/placement.ts';
 import { placeOfNode, planProblem, type Refusal } from '../world/refusal.ts';
 import { type DriftGroup, groupDrift, handEditsOfNode } from '../world/setting-drift.ts';
@@ -72,6 +73,13 @@ function handEditProblem({ name, nodes, nodesText, running_value }: DriftGroup):
     `${name} was edited by hand for ${nodesText}. Only a restart sets it back, and a deploy restarts no node for that.`,
     way`Run ${command('restart', only && placeOfNode(only))} to undo the hand edit. To keep the edit, ${howToKeep}.`,
   );
+}
+
+export function postponeVolumeWithOutdatedKeysRule({ rows }: ClusterView): PlannerDecision | null {
+  if (!isHeldByOutdatedKeys(rows?.volume)) return null;
+
+  const message = 'The new properties of `shared_data` are not set, because the bucket keys of this run are outdated.';
+  return postponeChanges([planProblem('E_SECRET_OUTDATED', null, message, adviceForOutdatedSecrets('deploy'))]);
 }
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */

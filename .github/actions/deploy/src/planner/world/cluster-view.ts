@@ -35,6 +35,8 @@ export interface RunRequest {
   readonly skippedNodes?: readonly string[];
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
   readonly commandBeforeReboot?: string;
+  /** The person wants the secrets of this run even if an earlier run has replaced them. */
+  readonly revertsSecrets?: true;
   /** Only for a backup: the routine loads of these databases pause. */
   readonly databasesToPause?: readonly string[];
   /** Only for `recover`. */

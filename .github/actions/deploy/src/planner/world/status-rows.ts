@@ -48,9 +48,11 @@ export interface StorageVolume {
   readonly is_default: boolean;
   /**
    * Whether the volume is up to date: this tool made the last change of its properties and secrets, and they match
-   * cluster.yaml and the secrets of this run.
+   * cluster.yaml and the secrets of this run, unless those are outdated.
    */
   readonly is_up_to_date: boolean;
+  /** Set if the run has other keys than the volume. They are `outdated` if an earlier deploy has replaced them. */
+  readonly keys_of_run?: 'new' | 'outdated';
 }
 
 /** A row of SHOW FRONTENDS. 'NULL' is null and 'true' is true here. Times are `YYYY-MM-DD HH:MM:SS` in UTC. */

@@ -16,10 +16,12 @@ import type { DeployMarker, LockOwner } from '../../planner/world/observed-machi
 import { stopsService } from '../../planner/world/operation.ts';
 import { nodeServicesOf, serviceStateFolder } from '../../planner/world/placement.ts';
 import { UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
+import { nodeKey } from '../../planner/world/world.ts';
 import adoptScript from './adopt.sh';
 import leaveDataScript from './leave-data.sh';
 import liveScript from './live.sh';
 import moveDataScript from './move-data.sh';
+import { NodeSecrets, type SecretsFile } from './node-secrets.ts';
 import notesScript from './notes.sh';
 import rebootScript from './reboot.sh';
 import type { SessionRequest } from './request-channel.ts';
@@ -36,6 +38,8 @@ export interface SessionRequestContext {
   readonly repository: string;
   /** Secret values, by the name of their environment variable. */
   readonly service_secrets?: Readonly<Record<string, string>>;
+  /** Without it, the nodes get `service_secrets` whatever they have had. */
+  readonly nodeSecrets?: NodeSecrets;
 }
 
 /** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
@@ -243,10 +247,9 @@ function secretsOf(name: ServiceName, host: CompiledHost, deployed: SessionReque
 function secretValuesOf(
   name: ServiceName,
   host: CompiledHost,
-  { service_secrets = {} }: SessionRequestContext,
-): ReadonlyMap<string, string> {
-  const { secrets = {} } = nodeServicesOf(host).find(service => service.name === name) ?? {};
-  return new Map(Object.entries(secrets).map(([variable, from]) => [variable, service_secrets[from] ?? '']));
+  { service_secrets = {}, nodeSecrets = new NodeSecrets([host], service_secrets, 'revert') }: SessionRequestContext,
+): SecretsFile {
+  return nodeSecrets.fileFor(nodeKey(host.address, name));
 }
 
 /** Writes the secrets into a conf file. An FE reads it as Java properties, where a backslash escapes. */

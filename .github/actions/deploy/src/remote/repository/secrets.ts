@@ -81,9 +81,16 @@ export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): str
   ];
 }
 
+/** Adds the nodes' secrets for a plan. It works without them, but cannot tell the approver that they change. */
+export function secretVariablesUsedBy(run: RunKind, cluster: ClusterJson): string[] {
+  const { isPreview, startsServices } = VERB_DESCRIPTIONS[run.mode];
+  const ofNodes = isPreview || startsServices ? secretVariablesByUse(cluster).inConf : [];
+  return [...secretVariablesNeededBy(run, cluster), ...ofNodes];
+}
+
 /**
  * Reads the secrets that this run requires from the environment variables that cluster.yaml names. A run that requires
- * none gets those of the storage volume and the backups, if they are set.
+ * none gets those of the nodes, the storage volume and the backups, if they are set.
  * @throws DeployError E_SECRET_MISSING, E_INPUT
  */
 export function readServiceSecrets(
@@ -95,7 +102,7 @@ export function readServiceSecrets(
   const given = (name: string) => [name, readClusterSecret(name, cluster, env)] as const;
   const required = requiredVariablesOf(run, cluster);
   if (required === null)
-    return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
+    return Object.fromEntries([...inConf, ...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
   const values = [...new Set(required)].map(given);
   const missing = values.filter(([, value]) => value === '').map(([name]) => variableInUse(name, cluster, env));
   const [first = ''] = missing;

@@ -1,4 +1,3 @@
-import { createHash, randomBytes, scryptSync } from 'node:crypto';
 import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
 import { resolveS3Endpoint, withPathStyle } from '#compiler/contract/s3-endpoint.ts';
 import { sqlName } from '../../base/sql-name.ts';
@@ -7,11 +6,10 @@ import type { SqlConnection } from './client.ts';
 import { propertyList, sqlLiteral } from './quoting.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { describeVolumeStatement, parseStorageVolume } from './survey-statements.ts';
+import { commentAfterChange, compareWithComment, type VolumeValues } from './volume-comment.ts';
 
 /** The location of a bucket, with its properties and credentials. */
-export interface VolumeSettings extends Pick<BucketSettings, 'location' | 'properties'> {
-  /** Secret values by property name; null if some are missing from the environment, which only read-only runs allow. */
-  readonly secrets: Readonly<Record<string, string>> | null;
+export interface VolumeSettings extends VolumeValues, Pick<BucketSettings, 'location'> {
   /** The storage test of this run has written at a path-style address. It is no part of what a volume is compared with. */
   readonly isByPath?: boolean;
 }
@@ -27,7 +25,7 @@ export function volumeSettings(shared: BucketSettings, values: Readonly<Record<s
     return value === undefined ? [] : [[name, value] as const];
   });
   const whole = found.length === Object.keys(secrets).length;
-  return { location, properties, secrets: whole ? Object.fromEntries(found) : null };
+  return { location, properties, variables: secrets, secrets: whole ? Object.fromEntries(found) : null };
 }
 
 /** The name of a volume that this tool creates. */
@@ -37,6 +35,7 @@ const VOLUME_TYPES: Readonly<Record<string, string>> = { s3: 'S3', azblob: 'AZBL
 
 /** A volume, with the properties that StarRocks shows. */
 interface VolumeShown extends StorageVolume {
+  readonly comment: string;
   readonly shownProperties: Readonly<Record<string, string>>;
 }
 
@@ -44,10 +43,13 @@ interface VolumeShown extends StorageVolume {
  * Returns the default volume. While there is none, returns the one that this tool has created, or else one at the
  * wanted location. null: there is no such volume.
  */
-export async function readStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<StorageVolume | null> {
+export async function readStorageVolume(
+  sql: Pick<SqlConnection, 'query'>,
+  settings: VolumeSettings,
+): Promise<StorageVolume | null> {
   const found = await findVolume(sql, settings);
   if (found === null) return null;
-  const { shownProperties: _properties, ...volume } = found;
+  const { shownProperties: _properties, comment: _comment, ...volume } = found;
   return volume;
 }
 
@@ -61,14 +63,23 @@ export async function volumeLocation(sql: Pick<SqlConnection, 'query'>, name: st
   return parseStorageVolume(row).location;
 }
 
-async function findVolume(sql: SqlConnection, settings: VolumeSettings): Promise<VolumeShown | null> {
+async function findVolume(sql: Pick<SqlConnection, 'query'>, settings: VolumeSettings): Promise<VolumeShown | null> {
   const volumes: VolumeShown[] = [];
   for (const name of await volumeNames(sql)) {
     const [row = {}] = await sql.query(describeVolumeStatement(name));
     const { IsDefault: isDefault, Comment: comment = '' } = row;
     const { location, properties: shown } = parseStorageVolume(row);
-    const current = isSetBy(comment, settings) && !ignoresKeys(shown, settings);
-    const volume = { name, location, is_default: isDefault === 'true', is_up_to_date: current, shownProperties: shown };
+    const compared = compareWithComment(comment, settings);
+    const current = compared.is_up_to_date && !ignoresKeys(shown, settings);
+    const volume = {
+      ...compared,
+      comment,
+      name,
+      location,
+      is_default: isDefault === 'true',
+      is_up_to_date: current,
+      shownProperties: shown,
+    };
     if (volume.is_default) return volume;
     volumes.push(volume);
   }
@@ -125,7 +136,7 @@ const ignoresKeys = (shown: VolumeShown['shownProperties'], { properties, secret
 export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
   const { location, properties, secrets } = settings;
   const there = await findVolume(sql, settings);
-  const comment = sqlLiteral(commentOf(settings));
+  const comment = sqlLiteral(commentAfterChange(there?.comment ?? '', settings));
   const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
   const name = sqlName(there?.name ?? VOLUME_NAME);
   const off = { ...clearedProperties(there?.shownProperties ?? {}), ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF) };
@@ -138,7 +149,7 @@ export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: 
       ? [
           `CREATE STORAGE VOLUME ${name} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`,
         ]
-      : there.is_up_to_date
+      : there.is_up_to_date || there.keys_of_run === 'outdated'
         ? []
         : [`ALTER STORAGE VOLUME ${name} COMMENT = ${comment}, SET (${propertyList(changeable)})`]),
     ...(there?.is_default ? [] : [`SET ${name} AS DEFAULT STORAGE VOLUME`]),
@@ -149,40 +160,4 @@ export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: 
     if (!(error instanceof SqlFailure)) throw error;
     throw error.without(Object.values(secrets ?? {}));
   }
-}
-
-/*
- * StarRocks shows secrets as asterisks, so the volume's comment records a hash of the secrets that were set. The hash
- * is a slow one, because many people may read the comment.
- */
-const SET_BY = 'Set by starrocks-ha';
-
-const commentOf = (settings: VolumeSettings, salt = randomBytes(12).toString('hex')): string =>
-  [SET_BY, propertiesHash(settings), salt, settings.secrets === null ? '' : secretsHash(settings.secrets, salt)].join(
-    ' ',
-  );
-
-const sortedJson = (values: Readonly<Record<string, string>>): string =>
-  JSON.stringify(Object.entries(values).toSorted(([a], [b]) => (a < b ? -1 : 1)));
-
-const propertiesHash = ({ properties }: VolumeSettings): string =>
-  createHash('sha256').update(sortedJson(properties)).digest('hex').slice(0, 16);
-
-/** Caches the last hash, because it is slow and a run reads the volume many times. */
-const hashCache = new WeakMap<object, { readonly salt: string; readonly hash: string }>();
-
-function secretsHash(secrets: Readonly<Record<string, string>>, salt: string): string {
-  const known = hashCache.get(secrets);
-  if (known?.salt === salt) return known.hash;
-  const hash = scryptSync(sortedJson(secrets), salt, 16).toString('hex');
-  hashCache.set(secrets, { salt, hash });
-  return hash;
-}
-
-/** Whether a volume with this comment was set to these properties and, if the run knows them, to these secrets. */
-function isSetBy(comment: string, settings: VolumeSettings): boolean {
-  if (!comment.startsWith(`${SET_BY} `)) return false;
-  const [properties, salt = '', secrets] = comment.slice(SET_BY.length + 1).split(' ');
-  if (properties !== propertiesHash(settings)) return false;
-  return settings.secrets === null || secrets === secretsHash(settings.secrets, salt);
 }

@@ -16,7 +16,11 @@ const VOLUME = 'backup_volume';
  * hour.
  * @throws DeployError as `newestClusterSnapshot` does; SqlFailure, with the bucket's keys removed from its message
  */
-export async function enableClusterSnapshots(sql: Sql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
+export async function enableClusterSnapshots(
+  sql: Sql,
+  settings: VolumeSettings & { readonly isOutdated?: boolean },
+  isByPath: boolean,
+): Promise<void> {
   // Refuse first: the endpoint and keys of a new bucket would stop the snapshots that go to the old one.
   await newestClusterSnapshot(sql, settings);
   const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
@@ -24,7 +28,7 @@ export async function enableClusterSnapshots(sql: Sql, settings: VolumeSettings,
   try {
     await sql.query(`CREATE STORAGE VOLUME IF NOT EXISTS ${sqlName(VOLUME)} ${volume}`);
     // Update the properties too, because the storage volume may have existed already, with outdated access keys.
-    await sql.query(`ALTER STORAGE VOLUME ${sqlName(VOLUME)} SET (${properties})`);
+    if (settings.isOutdated !== true) await sql.query(`ALTER STORAGE VOLUME ${sqlName(VOLUME)} SET (${properties})`);
     await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${sqlName(VOLUME)}`);
   } catch (error) {
     // Automated snapshots are on already (ClusterSnapshotAnalyzer.java), which is fine. Switching them off and on again

@@ -1,11 +1,12 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { updateBackendRow, updateClusterRows } from '../build-world.ts';
 import { type ClusterNode, type ClusterView, isComputeNode, isSelectedAndReachable } from '../cluster-view.ts';
 import { confValueEqualsReportedValue } from '../conf-values.ts';
 import type { MachineOperation } from '../machine-operations.ts';
+import { bucketKeyVariables, isHeldByOutdatedKeys } from '../outdated-secrets.ts';
 import { nodeHostAndPort } from '../placement.ts';
 import type { ClusterStatusRows, GlobalVariable } from '../status-rows.ts';
 import { type World, wantedLocationLabel } from '../world.ts';
@@ -80,9 +81,11 @@ const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' 
   kind: 'setVolume',
   stepTitle: 'set the storage volume',
   nameInErrors: 'setting the storage volume',
+  headline: () => 'sets the storage volume',
   differences(v) {
     const found = v.rows?.volume;
     if (found === undefined || (found?.is_up_to_date && found.is_default)) return [];
+    if (isHeldByOutdatedKeys(found)) return [];
     const from = v.frontends.find(isSelectedAndReachable);
     if (from === undefined) return [];
     const reason =
@@ -90,7 +93,9 @@ const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' 
         ? 'the cluster has no storage volume yet'
         : found.is_up_to_date
           ? `${found.name} is not the default`
-          : 'its properties or secrets differ';
+          : found.keys_of_run === 'new'
+            ? `it gets the keys in ${joinWithAnd(bucketKeyVariables(v.desired))}`
+            : 'its properties or secrets differ';
     const statement = { kind: 'setVolume' } as const;
     return [
       {

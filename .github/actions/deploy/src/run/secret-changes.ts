@@ -1,0 +1,101 @@
+/** Finds out which secrets a run changes, and names them by their environment variables. */
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { nullOnDeployError, type Problem } from '../base/error.ts';
+import type { Plan } from '../planner/plan/plan.ts';
+import {
+  adviceForOutdatedSecrets,
+  bucketKeyVariables,
+  describeOutdatedSecrets,
+} from '../planner/world/outdated-secrets.ts';
+import { nodeKey, type World } from '../planner/world/world.ts';
+import { declaredSecretsOf, readSecretsFiles, type SecretChanges } from '../remote/machine/node-secrets.ts';
+import { outdatedApprovalProblem } from './approval.ts';
+import type { ClusterMachines } from './cluster-machines.ts';
+import type { RunOptions, RunSecrets } from './run-state.ts';
+
+/**
+ * Compares the run's secrets with those of the cluster. It reads the nodes' secrets only for a plan with steps.
+ * @throws DeployError if a locked machine cannot tell them
+ */
+export async function compareSecrets(
+  options: RunOptions,
+  machines: ClusterMachines,
+  world: World,
+  { waves }: Pick<Plan, 'waves'>,
+): Promise<RunSecrets> {
+  const steps = waves.flatMap(wave => wave.steps);
+  if (steps.length > 0) await readNodeSecrets(options.desired.cluster, machines, world);
+
+  const starting = steps
+    .flatMap(step => step.operations)
+    .flatMap(operation =>
+      operation.kind === 'activate' || operation.kind === 'restart' ? nodeKey(operation.host, operation.service) : [],
+    );
+  const ofBucket = compareBucketKeys(options, world);
+  return {
+    ofNodes: machines.nodeSecrets.changesAtStartOf(new Set(starting)),
+    ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [] },
+  };
+}
+
+async function readNodeSecrets({ hosts }: ClusterJson, machines: ClusterMachines, world: World): Promise<void> {
+  const asked = hosts.filter(host => declaredSecretsOf(host).length > 0 && world.hosts[host.address]?.known === true);
+  await Promise.all(
+    asked.map(host => {
+      const reading = readSecretsFiles(machines.connections, host).then(files => machines.nodeSecrets.addFiles(files));
+      return machines.lockedHosts.has(host.address) ? reading : nullOnDeployError(reading);
+    }),
+  );
+}
+
+function compareBucketKeys({ desired, service_secrets = {} }: RunOptions, { cluster }: World): SecretChanges {
+  const variables = bucketKeyVariables(desired.cluster);
+  const volume = cluster.known ? cluster.value.volume : undefined;
+  const isCompared = volume !== undefined && variables.every(name => name in service_secrets);
+  return {
+    changed: volume?.keys_of_run === 'new' ? variables : [],
+    outdated: volume?.keys_of_run === 'outdated' ? variables : [],
+    unknown: isCompared ? [] : variables,
+  };
+}
+
+/** Returns the first clauses of a headline. They come first, because `history` cuts a long headline. */
+export const secretClauses = ({ ofBucket, ofNodes }: RunSecrets): string[] => [
+  ...(ofBucket.changed.length === 0 ? [] : [`replaces the bucket keys (${ofBucket.changed.join(', ')})`]),
+  ...(ofNodes.changed.length === 0 ? [] : [`changes the secret in ${joinWithAnd(ofNodes.changed)}`]),
+];
+
+export function secretWarnings({ backup }: ClusterJson, { ofBucket, ofNodes }: RunSecrets): string[] {
+  const outdatedWarning = ({ outdated }: SecretChanges, verb: 'deploy' | 'restart'): string[] =>
+    outdated.length === 0 ? [] : [`${describeOutdatedSecrets(outdated)} ${adviceForOutdatedSecrets(verb).hint}`];
+  const warnings = [...outdatedWarning(ofBucket, 'deploy'), ...outdatedWarning(ofNodes, 'restart')];
+
+  if (ofNodes.unknown.length > 0)
+    warnings.push(
+      `This plan lacks ${joinWithAnd(ofNodes.unknown)}, so it cannot tell whether the nodes start with other secrets.`,
+    );
+  if (ofBucket.changed.length > 0 && Object.keys(backup?.secrets ?? {}).length > 0)
+    warnings.push(
+      `A deploy gives the snapshots no new keys. If they use the old ones, run ${quoteCommand('backup')} with the new keys before you revoke those.`,
+    );
+  return warnings;
+}
+
+/** Returns the secrets that the approval of a plan lets a run change: those that it has named, or could not compare. */
+export const approvableSecrets = ({ ofBucket, ofNodes }: RunSecrets): string[] =>
+  [ofBucket, ofNodes].flatMap(({ changed, unknown }) => [...changed, ...unknown]);
+
+/** Somebody can edit a GitHub secret while a run waits for its approval. */
+export function checkSecretsAreApproved(
+  { approval }: Pick<RunOptions, 'approval'>,
+  { ofBucket, ofNodes }: RunSecrets,
+): Problem | null {
+  const unapproved = [...ofBucket.changed, ...ofNodes.changed].filter(
+    name => approval?.secrets?.includes(name) !== true,
+  );
+  return approval === null || unapproved.length === 0
+    ? null
+    : outdatedApprovalProblem(`The approved plan did not change the secret in ${joinWithAnd(unapproved)}.`);
+}
