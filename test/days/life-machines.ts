@@ -1,7 +1,7 @@
 /** The machines of a life: how they are prepared, and what Docker and SQL show there. */
 
 import { once } from 'node:events';
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { replaceLeader } from '#deploy/remote/starrocks/replace-leader.ts';
@@ -162,6 +162,12 @@ export class LifeMachines {
     const limits = { timeoutMs: LIMIT.limitMs, limitMs: patience(60_000) };
     await replaceLeader(frontend(file.master), frontend(chosen), { ...access, ...limits });
     return true;
+  }
+
+  /** Returns the syntax errors in the logs of the FEs. */
+  rejectedStatements(): string[] {
+    const logs = this.lab.hosts.map(({ root, deployDir }) => join(root, deployDir, 'log/fe/fe.log')).filter(existsSync);
+    return [...new Set(logs.flatMap(log => readFileSync(log, 'utf8').match(/Getting syntax error.*/g) ?? []))];
   }
 
   keepLogs(folder: string): void {

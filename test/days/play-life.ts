@@ -46,6 +46,8 @@ export async function playLife(life: Life, { releases, folder, bundle }: Place):
     const [clusterId = ''] = (await machines.look()).clusterIds;
     const results = await playCommits(life, { machines, repository, client, first, clusterId, spare }, folder);
     if (!results.every(isRight)) machines.keepLogs(folder);
+    // A version may take a rejected statement for an unknown fact and go on, so its results would prove too little.
+    if (!isReal) expect(machines.rejectedStatements().join('\n'), 'statements that the stand-in has rejected').toBe('');
     return results;
   } catch (error) {
     return [{ ...notPlayed(error as Error), what: 'the bootstrap', seconds: 0, rows: 0 }];

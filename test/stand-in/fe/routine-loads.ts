@@ -251,13 +251,13 @@ export const ROUTINE_LOAD_RULES: readonly CatalogRule[] = [
       ),
   ],
   [
-    'SELECT \\*, @@system_time_zone AS FE_TIME_ZONE FROM information_schema\\.routine_load_jobs',
-    () =>
+    'SELECT \\*(, @@system_time_zone AS FE_TIME_ZONE)? FROM information_schema\\.routine_load_jobs',
+    ([asksZone]) =>
       asks(onSystem(), state => {
         needsBackend(state);
         return table(
-          'ID NAME DB_NAME TABLE_NAME STATE PROGRESS REASONS_OF_STATE_CHANGED OTHER_MSG TIMESTAMP_PROGRESS CUSTOM_PROPERTIES OFFSET_LAG FE_TIME_ZONE',
-          rowsOf(state, state.routine_loads ?? []).map(row => [...row, ownZone]),
+          `ID NAME DB_NAME TABLE_NAME STATE PROGRESS REASONS_OF_STATE_CHANGED OTHER_MSG TIMESTAMP_PROGRESS CUSTOM_PROPERTIES OFFSET_LAG${asksZone ? ' FE_TIME_ZONE' : ''}`,
+          rowsOf(state, state.routine_loads ?? []).map(row => (asksZone ? [...row, ownZone] : row)),
         );
       }),
   ],

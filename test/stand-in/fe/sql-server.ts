@@ -216,6 +216,7 @@ async function query(session: Session, stream: PacketStream, sql: string): Promi
     }
   } catch (error) {
     const sent = error instanceof SqlError ? error : new SqlError(`Unexpected exception: ${String(error)}`);
+    if (sent.message.startsWith('Getting syntax error')) fe.log('WARN', sent.message);
     audit(fe, sql, { user, client, begun, error: 'ANALYSIS_ERR' });
     stream.send(errorPacket(sent));
   }
