@@ -55,6 +55,8 @@ export interface Evidence {
   readonly review: Answer | null;
   /** The first deploy of the commit, or the second if a broken connection has ended the first. */
   readonly deploy: Answer;
+  /** The codes of all commands of this commit, including those on its way out. */
+  readonly allCodes?: readonly string[];
   readonly blindSpots: readonly BlindSpot[];
   /** The manual lists this change as refused. The person then reverts it, and `declared` is the former cluster. */
   readonly isImpossible: boolean;
@@ -99,7 +101,7 @@ const unnamedRestarts = ({ before, after, named }: Effect): string[] =>
     node => before.starts[node] !== after.starts[node] && named?.includes(node) === false,
   );
 
-function contradictions({ review, deploy, blindSpots, isImpossible }: Evidence): string[] {
+function contradictions({ review, deploy, allCodes = [], blindSpots, isImpossible }: Evidence): string[] {
   const isForeseeable = (one: Objection): boolean =>
     !blindSpots.some(({ code = one.code, host = one.host }) => code === one.code && host === one.host);
   const hasNoSurprise = (one: Answer, other: Answer): boolean =>
@@ -108,7 +110,13 @@ function contradictions({ review, deploy, blindSpots, isImpossible }: Evidence):
   const ending = `the deploy has the codes ${codesIn(deploy.objections)}, and ends with ${deploy.exitCode}`;
   if (isWhole !== (deploy.exitCode === 0)) return [ending];
   if (isWhole && isImpossible) return [`the manual lists the change as refused; ${ending}`];
-  if (review === null || (hasNoSurprise(review, deploy) && hasNoSurprise(deploy, review))) return [];
+  if (review === null) return [];
+
+  // A deploy that fails at a clone may not plan the rest. A later command must then name what the review has named.
+  const isCutShort = deploy.exitCode === 1 && !deploy.objections.some(isForeseeable);
+  const isNamedLater =
+    isCutShort && review.objections.filter(isForeseeable).every(({ code }) => allCodes.includes(code));
+  if ((hasNoSurprise(review, deploy) || isNamedLater) && hasNoSurprise(deploy, review)) return [];
   return [`the review has the codes ${codesIn(review.objections)}; ${ending}`];
 }
 

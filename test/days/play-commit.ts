@@ -57,6 +57,7 @@ export class PlayedCommit {
     const breaches = judgeCommit({
       ...{ review, deploy, isImpossible, deadEnd, clusterId },
       blindSpots: blindSpotsOf(this.#transition, first, machines.addresses),
+      allCodes: [...this.#codes],
       effects: this.#effects,
       plan: await repository.run(PLAN_WORDS),
       found: await this.#lastSeen(),

@@ -31,6 +31,7 @@ describe('the judge of a commit', () => {
     wrongRows: [],
   };
   const bothRefuse = { review: refused(), deploy: refused() };
+  const atClone = { review: refused(), deploy: refused('E_CLONE', 'c'), blindSpots: [{ host: 'c' }] };
   const later = (change: Partial<Seen>) => ({ effects: [restart, { ...restart, after: { ...before, ...change } }] });
   const kindsOf = (change: Partial<Evidence>) => judgeCommit({ ...kept, ...change }).map(({ kind }) => kind);
 
@@ -39,6 +40,7 @@ describe('the judge of a commit', () => {
     ['a foreseen refusal whose way out leads to the declared state', bothRefuse],
     ['the refusal of an impossible change', { ...bothRefuse, isImpossible: true }],
     ['a refusal that no review can foresee', { deploy: refused(), blindSpots: [{ host: 'a' }] }],
+    ['a foreseen refusal that follows the refusal of a clone', { ...atClone, allCodes: ['E_CLONE', 'E_OUTAGE'] }],
     ['a BE that leaves', later({ backendIds: {} })],
     ['any restart by an earlier version', { review: null, effects: [{ ...restart, named: null }] }],
   ])('accepts %s', (_, change) => expect(kindsOf(change)).toEqual([]));
@@ -56,6 +58,7 @@ describe('the judge of a commit', () => {
       { deploy: refused(), blindSpots: [{ host: 'a' }], deadEnd: 'E_OUTAGE' },
     ],
     ['other-answer', 'only the deploy refuses', { deploy: refused() }],
+    ['other-answer', 'a foreseen refusal does not follow a clone', { ...atClone, allCodes: ['E_CLONE'] }],
     ['other-answer', 'only the review refuses', { review: refused() }],
     ['other-answer', 'the codes differ', { review: refused(), deploy: refused('E_GATE') }],
     ['other-answer', 'the deploy fails without a code', { deploy: { ...done, exitCode: 1 } }],
