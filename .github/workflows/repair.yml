@@ -3,7 +3,7 @@
 #
 # `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
 # starts without `approve`.
-# Last changed in starrocks-ha 0.10.0
+# Last changed in starrocks-ha 0.9.0
 name: repair
 run-name: ${{ inputs.verb }} by @${{ github.actor }}
 on:
@@ -32,7 +32,7 @@ on:
         type: string
         default: ''
       what:
-        description: "`restore`: all, a database, or a table as sales.orders; a dry run without it lists the backups. `recover`: `accept-loss`, or empty. `deploy`, `restart`, `start`: `revert-secrets`, or empty"
+        description: "`restore`: all, a database, or a table as sales.orders; a dry run without it lists the backups. `recover`: `accept-loss`, or empty"
         type: string
         default: ''
       from:

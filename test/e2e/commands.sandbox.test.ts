@@ -511,7 +511,7 @@ describe('restart', () => {
     expect(first?.split('\n').slice(1)).toEqual([
       expect.stringMatching(/^ {2}by ada@laptop, commit [0-9a-f]{12}$/),
       '  why: it felt slow',
-      '  what: restarts 1 BE',
+      expect.stringMatching(/^ {2}what: restarts 1 BE on [\d.]+$/),
       '  done: restart starrocks-be on 127.0.0.182',
       expect.stringMatching(/^ {2}During the run, \d+ of \d+ reads failed.*\. Writes were not tested\./),
       '  kept on 127.0.0.182',

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
@@ -8,6 +9,7 @@ import { epilogue } from './epilogue.ts';
 /** Three machines with an FE and a compute node each, and an S3 server on an address of its own. */
 const cluster = await clusterInSandbox();
 let s3: S3Server;
+let region = 'us-east-1';
 
 const KEYS = { S3_ID: 'of-a-test', S3_KEY: 'secret-of-the-bucket' };
 
@@ -35,7 +37,7 @@ const declare = (bucket = 'lake', version = '4.1.8', conf: Readonly<Record<strin
       }),
       shared_data: {
         location: `s3://${bucket}/starrocks`,
-        properties: { 'aws.s3.endpoint': s3.endpoint, 'aws.s3.region': 'us-east-1' },
+        properties: { 'aws.s3.endpoint': s3.endpoint, 'aws.s3.region': region },
         secrets: { 'aws.s3.access_key': 'S3_ID', 'aws.s3.secret_key': 'S3_KEY' },
       },
     },
@@ -88,6 +90,39 @@ describe('a cluster on object storage', () => {
     s3 = await serve('another');
     expect(titlesOf(await cluster.deploy())).toEqual(['set the storage volume']);
     expect((await cluster.deploy()).outcome).toBe('unchanged');
+  });
+
+  it('keeps the new key if a deploy has the replaced one, and holds back only the properties', async () => {
+    cluster.project.env = { ...KEYS };
+    expect(await cluster.deploy()).toMatchObject({
+      outcome: 'unchanged',
+      dangers: [expect.stringMatching(/^S3_ID and S3_KEY are outdated.*--revert-secrets/)],
+    });
+    region = 'eu-west-1';
+    declare();
+    expect(await cluster.run('deploy')).toMatchObject({ steps: [], waiting: [{ code: 'E_SECRET_OUTDATED' }] });
+    region = 'us-east-1';
+  });
+
+  it('gives the snapshots no replaced key', async () => {
+    await s3.stop();
+    s3 = await serve(KEYS.S3_KEY);
+    declare('lake', '4.1.8', {}, 's3://lake/snapshots');
+    const changes = () =>
+      cluster.hosts.flatMap(
+        ({ deployDir }) =>
+          readFileSync(`${deployDir}/log/fe/fe.audit.log`, 'utf8').match(/ALTER STORAGE VOLUME .backup/g) ?? [],
+      );
+    expect((await cluster.run('backup')).dangers).toContainEqual(expect.stringContaining('are outdated'));
+    expect(changes()).toHaveLength(1);
+  });
+
+  it('goes back to the replaced key on purpose, and says that the snapshots lack it', async () => {
+    expect(await cluster.run('deploy', { revertsSecrets: true })).toMatchObject({
+      outcome: 'changed',
+      record: { headline: expect.stringContaining('replaces the bucket keys (S3_ID, S3_KEY)') },
+      dangers: [expect.stringContaining('gives the snapshots no new keys')],
+    });
   });
 
   it('restarts its compute nodes one after the other', async () => {

@@ -1,5 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { createLogMasker } from '#deploy/base/safe-text/mask-logs.ts';
+import { createLogMasker, createLogStreamMasker } from '#deploy/base/safe-text/mask-logs.ts';
 
 const mask = createLogMasker([]);
 
@@ -19,8 +20,23 @@ it.each([
   'jdbc:mysql://db/x?user=a&password=hunter2&ssl=true',
   'https://ann:hunter2@example.com/x',
   'Authorization: Basic hunter2==',
+  'key=Authorization, value=Basic hunter2',
+  'catalog [{user=etl, password=x& }y, z;hunter2, type=jdbc}]',
+  'catalog [{type=jdbc, password=it\'s "hunter2"}]',
+  'failed with azure.blob.sas_token=sv=1&sp=rl&se=hunter2 at once',
+  'GET https://a.blob.core.windows.net/c?sv=1&sig=hunter2%3D',
+  'jdbc:sqlserver://db;password=a&hunter2;user=b',
+  'jdbc:oracle:thin:ann/hunter2@db:1521',
+  'https://ann:a@b:c/hunter2@example.com/x',
+  '"aws.s3.secret_key"\t= "hunter2"',
+  JSON.stringify({ stmt: '("aws.s3.secret_key" =\n\t"hunter2")' }),
+  JSON.stringify({ stmt: "('password' = 'it\\'s hunter2')" }),
+  '"fs.azure.account.key.mine.dfs.core.windows.net" = "hunter2"',
+  '<name>fs.s3a.secret.key</name><value>hunter2</value>',
 ])('a secret that this run does not know is masked in %s', line => {
-  expect(mask(`before\n${line}\nafter\n`)).toMatch(/^before\n(?!.*hunter2).*\*\*\*.*\nafter\n$/);
+  expect(mask(`before\n${line}\nI0101 00:00 after\n`)).toMatch(
+    /^before\n(?!.*hunter2).*\*\*\*.*\nI0101 00:00 after\n$/,
+  );
 });
 
 it.each([
@@ -28,10 +44,68 @@ it.each([
   "Access denied for user 'root' (using password: YES)",
   'enable_token_check = true',
   'GET http://10.0.0.1:8030/api/health',
+  'GET http://10.0.0.1:8030/api/x?user=ann@example.com',
+  'abfss://container@account.dfs.core.windows.net/x',
+  '\tat com.starrocks.authentication.TokenManager.check(TokenManager.java:51)',
+  'org.apache.hadoop.NoCredentialsException: nothing was found',
+  '{tokenizer=english, primary_key=id, oauth2_token_server_url=https://a/b}',
+  'ssl_key_password =\nhttp_port = 8030',
 ])('a log keeps %s', line => {
   expect(mask(line)).toBe(line);
 });
 
 it('a password that is a part of a name does not uncover the value of that name', () => {
   expect(createLogMasker(['secret'])('"aws.s3.secret_key" = "hunter2"')).toBe('"aws.s3.***_key" = "***"');
+});
+
+it.each([
+  ['[{a=1, password=x y, b=2}] failed', '[{a=1, password=***, b=2}] failed'],
+  ['("password" = ***,"oauth2.token"="x","a"="b")', '("password" = ***,"oauth2.token"="***","a"="b")'],
+  ['[{a=1, password=x y}] failed', '[{a=1, password=***}] failed'],
+  ['("password" = "x\\\\", "user" = "ann")', '("password" = "***", "user" = "ann")'],
+  ['at "jdbc:mysql://db/?password=x&ssl=true", next', 'at "jdbc:mysql://db/?password=***&ssl=true", next'],
+])('the text around the secret stays in %s', (line, masked) => expect(mask(line)).toBe(masked));
+
+const KIND = 'PRIVATE KEY-----';
+const PEM = `-----BEGIN ${KIND}\nhunter2\nhunter2\n-----END ${KIND}`;
+
+it.each([
+  '("azure.blob.sas_token"\n=\n  "hunter2", "type" = "kept")',
+  "('password' = 'one\nhunter2\nhunter2', 'type' = 'kept')",
+  "CREATE USER a IDENTIFIED\r\nBY\r\n'hunter2' kept",
+  `[{gcp.gcs.service_account_private_key=${PEM}\n, type=kept}]`,
+  `cannot parse ${PEM} kept`,
+  '("password" = "cut\nhunter2\n\tat kept',
+])('a secret of several lines is masked, also if they arrive one by one: %j', statement => {
+  const log = `2027-01-01 00:00:00.000Z WARN ${statement}\n`;
+  expect(mask(log)).toMatch(/^(?!.*hunter2).*kept/s);
+  expect(
+    log
+      .split(/(?<=\n)/)
+      .map(createLogStreamMasker([]))
+      .join(''),
+  ).toBe(mask(log));
+});
+
+it.each(['  "hunter2");', `${'Zhunter2'.repeat(8)}\nhunter2=\n`, `hunter2=\n-----END ${KIND}`])(
+  'a text that begins after the name of a secret hides its value: %j',
+  text => expect(mask(text)).not.toContain('hunter2'),
+);
+
+it('a known secret with a space is masked whole after its name', () => {
+  expect(createLogMasker(['two words'])('with password=two words here')).toBe('with password=*** here');
+});
+
+const transcript = (name: string) => readFileSync(`test/stand-in/transcripts/4.1/${name}`, 'utf8');
+
+it('every name that StarRocks hides is known', () => {
+  const names = transcript('secret-names.txt').trim().split('\n');
+  expect(names.length).toBeGreaterThan(50);
+  expect(names.filter(name => mask(`("${name}" = "hunter2") {${name}=hunter2}`).includes('hunter2'))).toEqual([]);
+});
+
+it('the secrets that a real FE has logged are masked, also in single lines', () => {
+  const log = transcript('logged-secrets.txt');
+  expect(new Set(log.match(/ZZ\d\d/g)).size).toBeGreaterThanOrEqual(7);
+  expect([mask(log), ...log.split('\n').map(mask)].join().match(/ZZ\d\d/g)).toBeNull();
 });

@@ -41,3 +41,17 @@ describe('after an update of the program, a review', () => {
     expect(waves.flatMap(({ steps }) => steps).filter(({ action }) => action === 'restart')).toHaveLength(3);
   });
 });
+
+it.each([
+  ['0.8.0 with a deploy user', 'deployer', '/other.', 1],
+  ['0.9.0 with a deploy user', 'deployer', '/started.', 0],
+  ['0.8.0 without one', undefined, '/other.', 0],
+])("the review of an update warns of root's password only where it may be set: %s", (_, user, copy, count) => {
+  const now = sides(null, yaml(three));
+  const head = { ...now.head, ...(user && { user, password_env: 'STARROCKS_PASSWORD' }) };
+  const baseTextsByPath = new Map(
+    [...now.headTextsByPath].map(([path, text]) => [path, text.replaceAll('/started.', copy)]),
+  );
+  const { dangers } = reviewChange({ ...now, base: head, head, baseTextsByPath });
+  expect(dangers.filter(text => text.startsWith('If root has no password'))).toHaveLength(count);
+});

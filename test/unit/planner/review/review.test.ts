@@ -30,7 +30,7 @@ describe('the headline of a plan review', () => {
         '{ address: 192.168.1.11, be_conf: { load_process_max_memory_limit_percent: "5" } }',
         '192.168.1.12',
       ]),
-      'restarts 1 BE (load_process_max_memory_limit_percent = 5)',
+      'restarts 1 BE on 192.168.1.11 (load_process_max_memory_limit_percent = 5)',
     ],
     [
       'a changed env of what runs beside',
@@ -72,13 +72,13 @@ describe('the headline of a plan review', () => {
       'a second BE of a machine',
       base,
       yaml(['192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, be: { count: 2 } }']),
-      'adds starrocks-be-1 on 192.168.1.12; restarts 1 BE (mem_limit 70% → 35%)',
+      'adds starrocks-be-1 on 192.168.1.12; restarts 1 BE on 192.168.1.12 (mem_limit 70% → 35%)',
     ],
     [
       'a BE that leaves a machine that stays',
       yaml([...three, '192.168.1.13']),
       yaml([...three, '{ address: 192.168.1.13, be: none }']),
-      'takes starrocks-be on 192.168.1.13 out; restarts 1 FE (heap 4G → 8G)',
+      'takes starrocks-be on 192.168.1.13 out; restarts 1 FE on 192.168.1.13 (heap 4G → 8G)',
     ],
     ['nothing', base, `${base}# a comment\n`, 'changes nothing on any machine'],
   ])('summarises the change for %s', (_what, before, after, expected) => {

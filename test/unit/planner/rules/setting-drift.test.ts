@@ -101,6 +101,12 @@ describe('a setting that was changed at runtime and is not in cluster.yaml', () 
   const shown = [shows('max_routine_load_task_num_per_be', '64')];
   const toKeep = 'To keep it, write `max_routine_load_task_num_per_be: 64` under `fe_conf` in cluster.yaml.';
 
+  it('is sent to `fe_secrets` if it is a secret', () => {
+    const name = 'authentication_ldap_simple_bind_root_pwd';
+    const [warning] = byHand(declared, meets(declared, [shows(name, 'hunter2')]));
+    expect(warning?.hint).toContain(`\`${name}: ${name.toUpperCase()}\` under \`fe_secrets\``);
+  });
+
   it('is left alone, and one warning shows the cluster.yaml line that would keep it', () => {
     const world = meets(declared, shown);
     expect(told(declared, world)).toEqual([]);

@@ -32,9 +32,15 @@ describeOnMachines(shells, 'the edited files of a machine with', shell => {
     ['an edit after the start', { [CONF]: 'one', [STARTED]: 'ours' }, ['one\n', null]],
     ['a second edit', { [CONF]: 'two', [STARTED]: 'one' }, ['two\n', 'one\n']],
     ['a file that was put back', { [CONF]: 'ours', [STARTED]: 'one' }, [null, 'one\n']],
-    ['a start without a record', { [CONF]: 'one' }, ['one\n', 'one\n']],
   ])('tell what the node has loaded after %s', async (_, files, texts) => {
     expect(await textsWith({ ...upload, ...files })).toEqual([...texts, 'ours\n']);
+  });
+
+  it.each([
+    ['older', 600_000, 'one\n'],
+    ['newer', -600_000, null],
+  ])('go by the time of a file that is %s than a start without a record', async (_, offsetMs, loaded) => {
+    expect(await textsWith({ ...upload, [CONF]: 'one' }, Date.now() + offsetMs)).toEqual(['one\n', loaded, 'ours\n']);
   });
 
   it('leave out the record of an earlier start', async () => {

@@ -67,8 +67,10 @@ test('a volume is created, becomes the default, and is left alone from then on',
 test('a changed secret or property alters the existing volume', async () => {
   await set(settings());
   fe.statements.length = 0;
-  expect(await set(settings({ secrets: { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'new' } }))).toBe('done');
-  expect(await set(settings({ properties: { 'aws.s3.region': 'us-west-2' } }))).toBe('done');
+  const secrets = { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'new' };
+  expect(await set(settings({ secrets }))).toBe('done');
+  expect(await set(settings())).toBe('already');
+  expect(await set(settings({ secrets, properties: { 'aws.s3.region': 'us-west-2' } }))).toBe('done');
   expect(changes()).toEqual([
     expect.stringMatching(/^ALTER STORAGE VOLUME `default_volume` COMMENT = '[^']+', SET \(.*'new'\)$/),
     expect.stringMatching(/^ALTER STORAGE VOLUME `default_volume` COMMENT = '[^']+', SET \(.*'us-west-2'/),

@@ -104,7 +104,7 @@ function namedValues(entry: string): TextRange[] {
   const values: TextRange[] = [];
   for (const lead of matchesOf(NAME, entry)) {
     const [, name = ''] = lead;
-    const isInsideValue = lead.index < (values.at(-1)?.end ?? 0);
+    const isInsideValue = rangeOf(lead).end < (values.at(-1)?.end ?? 0);
     if (isInsideValue || !isSecretName(name)) continue;
 
     const value = quotedValue(entry, rangeOf(lead).end) ?? unquotedValue(entry, lead);
@@ -128,7 +128,9 @@ function quotedValue(entry: string, at: number): TextRange | null {
     const isUnescaped = found[0].endsWith(quote) && (found[0].length - quote.length) % (2 * quote.length) === 0;
     if (!isUnescaped) continue;
 
-    if (entry.startsWith(quote, end)) ANY_QUOTE.lastIndex += quote.length;
+    // At the very end, a second quote closes the statement that an error quotes.
+    const isDoubled = entry.startsWith(quote, end) && end + quote.length + '.'.length < entry.length;
+    if (isDoubled) ANY_QUOTE.lastIndex += quote.length;
     // Java's toString() escapes nothing, so a quote in the middle of a word is a part of the value.
     else if (!/\w/.test(entry.charAt(end))) return { start, end: end - quote.length };
   }
@@ -139,7 +141,7 @@ function quotedValue(entry: string, at: number): TextRange | null {
 const END_IN_MAP = /, [\w.-]+=|\}(?!, [\w.-]+=)(?=[\]})"',.;:]{0,20}(?:\s|$|\|\w+=|,"))|$/g;
 const END_IN_LIST = /, [\w.-]+=|$/gm;
 const END_IN_URL = /[&;][\w.-]+=|[,;)\]}]{0,9}(?:\s|$|\|\w+=|\\{0,7}["'](?!\w))/g;
-const END_OF_WORD = /[,;.)\]}]{0,9}(?:\s|$|\|\w+=|\\{0,7}["'](?!\w))/g;
+const END_OF_WORD = /,\\{0,7}["']|[,;.)\]}]{0,9}(?:\s|$|\|\w+=|\\{0,7}["'](?!\w))/g;
 
 /** The text in front of the name tells where a value without quotes ends. */
 function unquotedValue(entry: string, lead: RegExpExecArray): TextRange | null {
