@@ -1,6 +1,6 @@
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
@@ -174,6 +174,7 @@ export async function addHostKeys(file: string, seen: readonly ScannedHostKey[])
     if (error.code === 'ENOENT') return '';
     throw error;
   });
+  await mkdir(dirname(file), { recursive: true });
   await writeFile(`${file}.next`, withAddedHostKeys(text, seen, file));
   await rename(`${file}.next`, file);
 }

@@ -37,6 +37,7 @@ export const withClusterOptions = (command: Command): Command =>
 export const withReportOptions = (command: Command): Command =>
   withClusterOptions(command)
     .option(...SHARED_OPTIONS.hosts)
+    .option(...timeoutsOption('query=120,fe_ready=900'))
     .option(...SHARED_OPTIONS.jsonReport)
     .option('--details', 'show every step, machine and row instead of a summary; always on for a file or a pipe')
     .option('--wide', 'like --details, with every column of SHOW FRONTENDS and SHOW BACKENDS');

@@ -46,6 +46,15 @@ export async function prepareMachines(
 ): Promise<MachineCheckResults | null> {
   const lacking = fixableProblems(seen);
   if (lacking.length === 0) return null;
+
+  const tooSmall = seen.machines.flatMap(({ conditionResults }) =>
+    conditionResults.filter(({ code }) => code === 'E_MEMORY'),
+  );
+  if (tooSmall[0] !== undefined) {
+    printNotice(`No machine was prepared. ${tooSmall[0].says} ${tooSmall[0].todo}.`);
+    return null;
+  }
+
   const hosts = hostsToPrepare(lacking);
   const machines = plural(hosts.length, 'machine');
   printNotice(`To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRangeText(hosts)})`}:`);
@@ -81,6 +90,9 @@ function leftToOpenLines(opened: readonly ExaminedMachine[]): string[] {
     : ['Nothing was opened to clients. Open these ports for their addresses yourself:', ...lines];
 }
 
+const NO_DOWNLOAD_HINT =
+  " The machine must reach Docker's repository. If it cannot, install Docker from a mirror by hand.";
+
 const key = (host: string, check: string): string => `${host} ${check}`;
 
 /**
@@ -100,7 +112,7 @@ async function prepareOne(
   const done: string[] = [];
   for (const { result } of fixableChecks.filter(({ host }) => host === address)) {
     const error = await examiner.make(machine, result.changes, result.todo);
-    const text = `${result.todo}: ${error?.split('\n').slice(-3).join(' ')}`;
+    const text = `${result.todo}: ${error?.split('\n').slice(-3).join(' ')}${/^curl: /m.test(error ?? '') ? NO_DOWNLOAD_HINT : ''}`;
     if (error === null) done.push(key(address, result.name));
     else hostsByError.set(text, [...(hostsByError.get(text) ?? []), address]);
   }

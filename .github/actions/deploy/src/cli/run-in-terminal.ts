@@ -16,7 +16,7 @@ import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';
 import type { CommandDefinition } from './command.ts';
 import { warnIfGitIsMissing } from './missing-git.ts';
-import { hideOptions, SHARED_OPTIONS, timeoutsOption, withReportOptions } from './options.ts';
+import { hideOptions, SHARED_OPTIONS, withReportOptions } from './options.ts';
 import { confirmSharedPassword, nameSharedSecrets } from './shared-secrets.ts';
 import { loadUserSshKeys } from './user-keys.ts';
 
@@ -282,6 +282,5 @@ export const addMutatingCommandOptions = (command: Command): Command =>
     .option(...SHARED_OPTIONS.dryRun)
     .option(...SHARED_OPTIONS.yes)
     .option('--check-writes', 'insert and load rows while nodes restart; count failures, and check that none is lost')
-    .option(...timeoutsOption('lock=60,fe_ready=900'))
     .option('--service <name>', 'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …')
     .option(...SHARED_OPTIONS.reason);

@@ -19,7 +19,7 @@ import {
 import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
 import { adviceOfFix, fixForCondition, type MachineCondition, refusalCodeOf } from '../planner/conditions/condition.ts';
 import { META_DISK_HAS_SPACE } from '../planner/conditions/disks.ts';
-import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/docker.ts';
+import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE, DOCKER_IS_RECENT } from '../planner/conditions/docker.ts';
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
@@ -299,6 +299,12 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'Its conf changes a setting that is fixed when a cluster is bootstrapped.',
     advice: way`${worded({ edit: 'revert-commit' }, 'revert that change')}, and ${DEPLOY}. Only a new cluster can have the other value.`,
   },
+  // StarRocks' start script prints this line if `java -version` has failed.
+  causeFromCondition(DOCKER_IS_RECENT, 'D_JVM', evidence => {
+    const { host, machine } = evidence.node;
+    const isOld = machine !== null && DOCKER_IS_RECENT.findFault({ host, machine, fleet: evidence.view });
+    return isOld ? logLineSymptom(/JDK +is not supported/)(evidence) : null;
+  }),
   {
     code: 'D_THREADS',
     symptom: refusedThreadSymptom,

@@ -1,7 +1,7 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { REQUESTED_REASON, RESTART_ACTIONS } from '../planner/world/step.ts';
-import type { World } from '../planner/world/world.ts';
+import { reachedMachines, type World } from '../planner/world/world.ts';
 import type { RunProvenance } from '../remote/repository/provenance.ts';
 import { addressRangeText } from './addresses.ts';
 import { interruptionText } from './interruption-text.ts';
@@ -46,6 +46,7 @@ export function auditRecord(report: RunReport, repository: string, before: World
     problems: report.problems.map(({ code, message }) => `${code}: ${message}`),
     notes: [
       ...report.dangers,
+      ...crashNotes(before),
       ...postponedChangeNotes(report.waiting).map(note => `Left for later: ${messageWithHostPrefix(note)}`),
     ],
     ...(report.interruption === undefined ? {} : { interruption: report.interruption }),
@@ -57,6 +58,16 @@ export function auditRecord(report: RunReport, repository: string, before: World
     after: { frontends: report.frontends, backends: report.backends },
   };
 }
+
+/** A restart resets Docker's count, and a reboot clears the kernel's log. So only the record keeps them. */
+const crashNotes = (before: World | null): string[] =>
+  [...reachedMachines(before?.hosts ?? {})].flatMap(([address, { containers, recent_exits }]) =>
+    containers.flatMap(({ service, restarts }) => {
+      const exit = recent_exits?.[service];
+      if (exit === undefined) return [];
+      return `Before this run, Docker had restarted ${service} on ${address} ${plural(restarts, 'time')}. ${exit.kernel_line ?? ''}`.trimEnd();
+    }),
+  );
 
 /** Returns the record of a command that has no report. */
 export const commandRecord = (

@@ -6,6 +6,7 @@ import {
   type CheckLevel,
   type ConditionResult,
   type MachineChange,
+  SYSCTL_FILE,
   shellCommandOfChanges,
 } from '../planner/conditions/condition.ts';
 import { addressRangeText, replaceAddress } from './addresses.ts';
@@ -169,10 +170,15 @@ export function proposedFixLines(all: readonly AutoFixableCheck[]): string[] {
   }
   const alike = new Map<string, string[]>();
   for (const [text, hosts] of settings) appendTo(alike, addressRangeText(hosts), text);
+  const changes = all.flatMap(({ result }) => result.changes);
+  const files = new Set(
+    changes.flatMap(change => (change.kind === 'setting' ? SYSCTL_FILE : 'path' in change ? change.path : [])),
+  );
   const where = (range: string): string => (range === machines ? '' : ` (${range})`);
   return [
     ...[...lines].map(([text, hosts]) => `${text}${where(addressRangeText(hosts))}`),
     ...[...alike].map(([range, texts]) => `Kernel settings: ${texts.join(', ')}${where(range)}`),
+    ...(files.size === 0 ? [] : [`For that, write ${[...files].join(', ')}`]),
   ].flatMap(text => renderNoteForTerminal(noticeNote(text), 'never'));
 }
 

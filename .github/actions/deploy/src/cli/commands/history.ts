@@ -7,7 +7,7 @@ import { readClusterHistory } from '../../run/cluster-history.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { prepareRunWithOptionalPassword } from '../optional-password.ts';
-import { hideOptions, SHARED_OPTIONS, withClusterOptions } from '../options.ts';
+import { hideOptions, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
 
@@ -28,6 +28,7 @@ export const HISTORY_COMMAND: CommandDefinition = {
       withClusterOptions(command)
         .option(...SHARED_OPTIONS.hosts)
         .option('--since <age>', 'everything of this time, such as 12h or 2d, or since a date')
+        .option(...timeoutsOption('query=120'))
         .option('--details', 'every run with its steps')
         .option('--json', 'the records of the runs as JSON')
         .option('--wide'),

@@ -195,9 +195,7 @@ export const SYSCTL_FILE = '/etc/sysctl.d/90-starrocks.conf';
 export function shellCommandOfChanges(changes: readonly MachineChange[]): string {
   const settings = changes.flatMap(one => (one.kind === 'setting' ? [`${one.name} = ${one.value}`] : []));
   const written =
-    settings.length === 0
-      ? []
-      : [`${added([settings.join('\n')], SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`, ' && '];
+    settings.length === 0 ? [] : [`${added(settings, SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`, ' && '];
   const others = changes.flatMap(one => {
     if (one.kind === 'setting') return [];
     if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];
@@ -206,8 +204,9 @@ export function shellCommandOfChanges(changes: readonly MachineChange[]): string
   return [...written, ...others].slice(0, -1).join('');
 }
 
+/** Each line is a word of its own, because a screen shows a line break inside a word as `\n`. */
 const replaced = (lines: readonly string[], path: string): string =>
-  `echo ${shellQuote(lines.join('\n'))} | sudo tee ${shellLine([path])}`;
+  `printf '%s\\n' ${lines.map(shellQuote).join(' ')} | sudo tee ${shellLine([path])}`;
 
 /** Returns a command that appends the lines. It writes a line break first, in case the file's last line has none. */
 const added = (lines: readonly string[], path: string): string =>

@@ -1,5 +1,6 @@
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
+import { compareReleases } from '#compiler/releases/release-table.ts';
 import { allServicesOf, nodeServicesOf } from '../world/placement.ts';
 import {
   automaticFix,
@@ -19,6 +20,7 @@ import {
   KERNEL_WITHOUT_MODULE_PROBE,
   manualDockerAdvice,
   modulesAdvice,
+  RUNC_PROBE,
   startDocker,
 } from './packages.ts';
 
@@ -43,7 +45,7 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
     changes.length > 0 && examined.probeAnswer?.machineFacts['docker_conf'] === 'none' ? LIVE_RESTORE : [];
   const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${sourcePhrase}${where(changes)}`;
   return automaticFix(
-    `Install Docker Engine and the Compose plugin (v2)${how}${changes.length === 0 ? '' : modulesAdvice(examined)}`,
+    `Install Docker Engine and the Compose plugin (v2)${how}${outlive.length === 0 ? '' : ', and keep containers running while Docker restarts (live-restore)'}${changes.length === 0 ? '' : modulesAdvice(examined)}`,
     [...outlive, ...changes],
   );
 }
@@ -66,7 +68,7 @@ export const DOCKER_WORKS: MachineCondition = {
   findFault: ({ host, machine: { docker } }) =>
     !docker.known && `Docker cannot be used on ${host.address}: ${docker.reason}.`,
   whyItMatters: 'Without it, containers can be neither seen nor started.',
-  factCommandsOfFix: { docker_package: 'docker_package', ...KERNEL_WITHOUT_MODULE_PROBE },
+  factCommandsOfFix: { docker_package: 'docker_package', ...RUNC_PROBE, ...KERNEL_WITHOUT_MODULE_PROBE },
   fix: repairDocker,
 };
 
@@ -147,8 +149,28 @@ export const DOCKER_HAS_SPACE = conditionFromShellProbes({
   },
 });
 
+/** Before this release, Docker's seccomp profile refuses `clone3`, with which the images' libc starts threads. */
+const OLDEST_DOCKER = '20.10.10';
+
+export const DOCKER_IS_RECENT: MachineCondition = {
+  name: 'version of Docker',
+  appliesTo: 'nodes',
+  checkedBefore: 'add',
+  // A distribution may have patched an older release.
+  refusalCode: null,
+  factCommands: null,
+  findFault: ({ host, machine: { docker } }) => {
+    const [version] = (docker.known && /^\d+\.\d+\.\d+/.exec(docker.value.engine_version)) || [];
+    if (version === undefined) return null;
+    return compareReleases(version, OLDEST_DOCKER) < 0 && `Docker on ${host.address} is ${version}.`;
+  },
+  whyItMatters: `Before Docker ${OLDEST_DOCKER}, Java cannot start in the images of StarRocks.`,
+  fix: { todo: `Upgrade Docker Engine: ${DOCKER_INSTALL_URL}`, command: '' },
+};
+
 export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
   DOCKER_WORKS,
+  DOCKER_IS_RECENT,
   {
     name: 'Compose v2',
     appliesTo: 'all',

@@ -58,11 +58,13 @@ export const FIREWALL_LETS_MACHINES_IN = conditionFromShellProbes({
   checkedBefore: null,
   refusalCode: null,
   factCommands: {
+    // The unit of ufw is active even while ufw is switched off.
     firewall:
-      'for one in firewalld ufw; do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',
+      'for one in firewalld $(grep -qs ^ENABLED=no "$machine_root/etc/ufw/ufw.conf" || echo ufw); do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',
   },
-  findFault: ({ firewall: seen }, { host, probeAnswer }) =>
+  findFault: ({ firewall: seen }, { host, fleet, probeAnswer }) =>
     seen !== '' &&
+    fleet.desired.hosts.length > 1 &&
     probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] !== 'no' &&
     `${seen.trim()} runs on ${host.address}.`,
   whyItMatters: 'It may block connections that nodes need.',

@@ -16,6 +16,15 @@ const factOf = ({ probeAnswer }: MachineCheckInput, name: string): string => pro
 /** Returns ID, ID_LIKE and VERSION_ID from the machine's /etc/os-release, such as `ubuntu debian 24.04`. */
 const systemOf = (examined: MachineCheckInput): string => factOf(examined, 'system');
 
+/** The repositories of these releases are gone or incomplete, and release 7 of RHEL has no dnf. */
+const hasEnded = (examined: MachineCheckInput): boolean =>
+  /^debian (?:\d|1[01])\b|\b(?:rhel|centos)\b.* [67](?:\.\d+)*$/.test(systemOf(examined).trim());
+
+export const RUNC_PROBE = { runc_package: 'rpm -q runc >/dev/null 2>&1 && echo installed' };
+
+/** Docker's package containerd.io conflicts with runc, which podman may need for other people's containers. */
+const hasRunc = (examined: MachineCheckInput): boolean => factOf(examined, 'runc_package') === 'installed';
+
 /** Updates the package lists, which a new machine lacks. A failure is ignored: one broken repository does no harm. */
 const UPDATE: MachineChange = { kind: 'try', commandWords: ['apt-get', 'update'] };
 
@@ -25,7 +34,7 @@ const UPDATE: MachineChange = { kind: 'try', commandWords: ['apt-get', 'update']
  */
 export function installPackages(examined: MachineCheckInput, ...packages: readonly string[]): MachineChange[] {
   const manager = MANAGERS.find(([name]) => name.test(systemOf(examined)))?.[1];
-  if (manager === undefined) return [];
+  if (manager === undefined || hasEnded(examined)) return [];
   return [...(manager[0] === 'apt-get' ? [UPDATE] : []), runCommandChange(...manager, ...packages)];
 }
 
@@ -44,7 +53,7 @@ function ownCompose(examined: MachineCheckInput): readonly string[] | null {
 /** Docker's own repository, for distributions without Docker Engine or without Compose v2. */
 const REPOSITORY = 'https://download.docker.com/linux';
 const FROM_REPOSITORY = ['docker-ce', 'docker-ce-cli', 'containerd.io', 'docker-compose-plugin'];
-const DEBIAN: Readonly<Record<string, string>> = { 11: 'bullseye', 12: 'bookworm' };
+const DEBIAN: Readonly<Record<string, string>> = { 12: 'bookworm' };
 
 function repository(system: string): MachineChange[] {
   const suite = DEBIAN[/^debian (\d+)/.exec(system)?.[1] ?? ''];
@@ -113,7 +122,7 @@ export function installDocker(examined: MachineCheckInput): {
   if (own !== null)
     return { sourcePhrase: '', changes: [...installPackages(examined, 'docker.io', ...own), ...startDocker(examined)] };
   const first = repository(systemOf(examined));
-  if (first.length === 0) return { sourcePhrase: '', changes: [] };
+  if (first.length === 0 || hasEnded(examined) || hasRunc(examined)) return { sourcePhrase: '', changes: [] };
   return {
     sourcePhrase: " from Docker's own repository",
     changes: [...first, ...installPackages(examined, ...FROM_REPOSITORY), ...startDocker(examined)],
@@ -121,10 +130,14 @@ export function installDocker(examined: MachineCheckInput): {
 }
 
 /** Returns the words that follow "Install Docker Engine …" in the advice, where `doctor --fix` cannot install it. */
-export const manualDockerAdvice = (examined: MachineCheckInput): string =>
-  systemOf(examined) === ''
-    ? `: ${DOCKER_INSTALL_URL}`
-    : ` by hand: \`doctor --fix\` does that only on Debian from 11 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${DOCKER_INSTALL_URL}`;
+export function manualDockerAdvice(examined: MachineCheckInput): string {
+  if (systemOf(examined) === '') return `: ${DOCKER_INSTALL_URL}`;
+  if (hasEnded(examined))
+    return ` by hand, or upgrade the system: its release has ended, and its packages may be gone. See ${DOCKER_INSTALL_URL}`;
+  if (hasRunc(examined))
+    return ` by hand: Docker's packages conflict with runc, which podman may use. Remove both if nobody needs them, and follow ${DOCKER_INSTALL_URL}`;
+  return ` by hand: \`doctor --fix\` does that only on Debian from 12 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${DOCKER_INSTALL_URL}`;
+}
 
 /**
  * Returns the changes that install Compose from the same source as the Docker engine, because a distribution's packages

@@ -60,23 +60,38 @@ const remoteLayers = (image: string, target: Target): Promise<string> =>
 async function load({ image, dockerSaveArgs }: LocalImage, target: Target): Promise<void> {
   const { connection, limitSeconds } = target;
   const { stream, stderr } = await connection.open(dockerCommand(target, ['load', '--quiet']));
-  let said = '';
-  stderr.on('data', (chunk: Buffer) => {
-    said = `${said}${chunk}`.slice(-2000);
-  });
-  // Discard the output, because the SSH channel does not close until its output has been read.
-  stream.resume();
+  const loadErrors = keepEndOf(stderr);
+  const loadOutput = keepEndOf(stream);
   const code = new Promise<number | null>(resolve => {
     stream.on('exit', resolve);
     stream.on('close', () => resolve(null));
   });
-  const saving = spawn('docker', dockerSaveArgs, { stdio: ['ignore', 'pipe', 'ignore'] });
+  const saving = spawn('docker', dockerSaveArgs, { stdio: ['ignore', 'pipe', 'pipe'] });
+  const saveErrors = keepEndOf(saving.stderr);
+  const saveCode = new Promise<number | null>(resolve => saving.on('close', resolve));
+  const closed = new Promise(resolve => stream.once('end', resolve).once('close', resolve));
   const limit = AbortSignal.timeout(limitSeconds * 1000);
   try {
     await pipeline(saving.stdout, createGzip({ level: 1 }), stream, { signal: limit });
     const ended = await code;
-    if (ended !== 0) throw new Error(said.trim().split('\n').at(-1) || `docker load exited with ${ended}`);
+    await closed;
+    if (ended !== 0) throw new Error(lastLineOf(loadErrors()) || `docker load exited with ${ended}`);
+
+    // The containerd image store reports this on standard output, succeeds, and keeps an image that cannot start.
+    const [unpackError] = /Error unpacking.*/.exec(loadOutput()) ?? [];
+    if (unpackError !== undefined) {
+      await askDocker(target, ['image', 'rm', image]);
+      throw new Error(unpackError);
+    }
   } catch (error) {
+    // If the machine has ended the transfer, `docker save` fails only for its broken pipe.
+    if (saving.stdout.readableEnded && (await saveCode) !== 0)
+      throw notSentError(
+        image,
+        connection.address,
+        `\`docker save\` failed on the computer that runs this deploy: ${lastLineOf(saveErrors())}`,
+        'Remove the image on that computer, pull it again, and deploy.',
+      );
     const late = limit.aborted ? `it took longer than ${limitSeconds} s` : (error as Error).message;
     throw notSentError(
       image,
@@ -89,6 +104,17 @@ async function load({ image, dockerSaveArgs }: LocalImage, target: Target): Prom
     stream.destroy();
   }
 }
+
+/** Reads a stream, and returns a function that gives the end of its text so far. */
+function keepEndOf(stream: NodeJS.ReadableStream): () => string {
+  let text = '';
+  stream.on('data', (chunk: Buffer) => {
+    text = `${text}${chunk}`.slice(-2000);
+  });
+  return () => text;
+}
+
+const lastLineOf = (text: string): string => text.trim().split('\n').at(-1) ?? '';
 
 const notSentError = (image: string, host: string, why: string, hint: string): DeployError =>
   new DeployError({
