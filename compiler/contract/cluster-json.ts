@@ -80,6 +80,8 @@ interface Service {
    */
   readonly digest: string;
   readonly folders: readonly MountedFolder[];
+  /** The entries of `fe_files` or `be_files` that name a path on the machine; absent if there are none. */
+  readonly machine_files?: readonly Omit<MountedFolder, 'use'>[];
   /** Further ports that the conf file opens, such as `arrow_flight_port`; absent if there are none. */
   readonly conf_ports?: Readonly<Record<string, number>>;
   /**

@@ -203,9 +203,14 @@ const spillFolder = ({ folders }: Be) => (folders.spill === null ? 'storage/spil
  * program refuses keys that it does not know.
  */
 const optionalServiceKeys = (
-  { conf_ports, secrets }: Fe | Be,
+  { conf_ports, secrets, files }: Fe | Be,
   memory_nodes: string | null,
-): Pick<FeService, 'conf_ports' | 'secrets' | 'memory_nodes'> => ({
+): Pick<FeService, 'conf_ports' | 'secrets' | 'memory_nodes' | 'machine_files'> => ({
+  ...(files.some(({ text }) => text === null) && {
+    machine_files: files.flatMap(({ source, target, text }) =>
+      text === null ? { host: source, container: target } : [],
+    ),
+  }),
   ...(Object.keys(conf_ports).length > 0 && { conf_ports }),
   ...(Object.keys(secrets).length > 0 && { secrets }),
   ...(memory_nodes !== null && { memory_nodes }),

@@ -1,4 +1,5 @@
 /** Defines a health check, and the facts that it may read. */
+import type { ServiceName } from '../contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../contract/known-or-unknown.ts';
 import type { Advice } from './way-out.ts';
 
@@ -82,6 +83,21 @@ export interface ClockOffset {
   readonly comparedWith: string;
 }
 
+/** Something that a node's container mounts, and that its machine lacks. */
+export interface MissingMount {
+  /** Without a `scratch` disk, for a cache, logs or spilled rows, the node can start on the root disk. */
+  readonly kind: 'data' | 'file' | 'scratch';
+  readonly message: string;
+  readonly advice: Advice;
+}
+
+/** The mounts of a machine's running nodes. */
+interface MountFacts {
+  readonly missing: readonly MissingMount[];
+  /** Files that have changed since the start of their node. */
+  readonly changed: readonly { readonly service: ServiceName; readonly path: string }[];
+}
+
 export interface MachineFacts {
   readonly address: string;
   readonly hasFrontend: boolean;
@@ -89,6 +105,7 @@ export interface MachineFacts {
   readonly clockOffset: KnownOrUnknown<ClockOffset | null>;
   /** A sentence for each running node whose data folder on the machine is older than the one that it runs with. */
   readonly olderCopyMessages: KnownOrUnknown<readonly string[]>;
+  readonly mounts: KnownOrUnknown<MountFacts>;
 }
 
 /** Numbers of tablets, by `database.table`. */

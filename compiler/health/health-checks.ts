@@ -15,6 +15,7 @@ import type {
   Trouble,
 } from './health-check.ts';
 import { acceptedLoadNames, acceptedViewNames, STOPPED_LOAD, STOPPED_VIEW } from './load-check.ts';
+import { MOUNT_CHECKS } from './mount-checks.ts';
 import { RECOVERY_CHECKS } from './recovery-checks.ts';
 
 /** Every trouble of a running cluster that this program knows, in the order of the manual. */
@@ -23,6 +24,7 @@ export const HEALTH_CHECKS: readonly HealthCheck[] = [
   ...RECOVERY_CHECKS,
   ...BACKEND_CHECKS,
   ...CRASH_CHECKS,
+  ...MOUNT_CHECKS,
   ...CLUSTER_CHECKS,
   STOPPED_LOAD,
   STOPPED_VIEW,

@@ -106,12 +106,14 @@ function reasonAgainst(name: string, kind: Kind): MessageAndHint | undefined {
   if (target === '/etc/hosts')
     return { message: 'Docker writes `/etc/hosts` of a container.', hint: 'Write the names under `extra_hosts`.' };
   const beside = target.startsWith(`${containerConfFolder(kind)}/`);
-  if (beside || !RESERVED_PATHS.test(target)) return undefined;
+  const isJar =
+    target.startsWith(`${starRocksHome(kind)}/lib/`) && target.endsWith('.jar') && !target.includes('/lib/udf/');
+  if (beside || isJar || !RESERVED_PATHS.test(target)) return undefined;
   return {
     message: `\`${name}\` would cover what StarRocks or the compiler has there.`,
     hint: `${target}/`.startsWith(`${starRocksHome('be')}/lib/udf/`)
       ? 'Choose a path outside /opt/starrocks, and name it in `user_function_dir` under `be_conf`.'
-      : 'Choose a path outside /opt/starrocks, /proc, /sys and /dev.',
+      : 'Choose a path outside /opt/starrocks, /proc, /sys and /dev. Below `lib` of StarRocks, only a single `.jar` file is allowed.',
   };
 }
 

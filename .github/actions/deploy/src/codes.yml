@@ -206,6 +206,9 @@ machines:
     E_NOT_BACK:
       means: "A machine has not come back from its reboot."
       do: "Look at its console. When it is up, run `reboot` again."
+    E_FILE_MISSING:
+      means: "A machine lacks a file that `fe_files` or `be_files` names."
+      do: "[Put the file there](catalogs.md), or correct its path in `cluster.yaml`."
     E_NOT_MOUNTED:
       means: "No disk is mounted at a new folder, although `/etc/fstab` lists a disk there, or most other machines have one."
       do: "Mount the disk. If the folder is meant to be on the root disk, set `root_disk: true` on that host."
@@ -926,6 +929,9 @@ diagnoses:
     D_NOT_LISTENING:
       means: "The container runs, but its process does not listen."
       do: "Wait a minute, then read `starrocks-ha logs`."
+    D_NOT_MOUNTED:
+      means: "The machine lacks a disk or a file that the node's container mounts."
+      do: "Mount the disk, or put the file back. If the node does not [start by itself](boots.md), run `starrocks-ha start`."
     D_NOT_STARTED:
       means: "Docker could not start the container."
       do: "Fix the error that Docker reports, and deploy."

@@ -24,6 +24,7 @@ import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
 import { findMisplacedData } from '../planner/world/misplaced-data.ts';
+import { isKeptFromStarting, missingMountsOf } from '../planner/world/missing-mounts.ts';
 import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/node-advice.ts';
 import {
   emptiedStorageFolders,
@@ -169,8 +170,16 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
+    code: 'D_NOT_MOUNTED',
+    symptom: ({ node }) =>
+      node.container === null || isContainerRunning(node) ? null : (missingMountsOf(node)[0]?.message ?? null),
+    cause: 'The machine lacks a disk or a file that its container mounts.',
+    advice: way`${byHand('mount', 'mount the disk, or put the file back')}. If the node does not start within a minute, run ${command('start')}.`,
+  },
+  {
     code: 'D_NOT_STARTED',
     symptom: evidence =>
+      missingMountsOf(evidence.node).every(({ kind }) => kind === 'scratch') &&
       anySymptom(dockerErrorSymptom(NO_IMAGE), dockerErrorSymptom(NO_LIMITS))(evidence) === null
         ? dockerErrorSymptom(/\S/)(evidence)
         : null,
@@ -727,7 +736,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_STOPPED',
-    symptom: containerStoppedSymptom,
+    symptom: evidence => (isKeptFromStarting(evidence.node) ? null : containerStoppedSymptom(evidence)),
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
     advice: anyOf(way`Run ${command('start')},`, way`or ${DEPLOY}.`),
   },

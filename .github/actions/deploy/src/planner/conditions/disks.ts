@@ -5,6 +5,7 @@ import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import { dataDisksOf } from '../world/health/health-facts.ts';
+import { describeUnmountedFolders, missingMountsOf, PUT_FILE_THERE } from '../world/missing-mounts.ts';
 import type { Disk } from '../world/observed-machine.ts';
 import { isComputeService, nodeServicesOf } from '../world/placement.ts';
 import { examinedFoldersOf, outerStateCopiesOf, writtenFoldersOf } from '../world/written-folders.ts';
@@ -148,9 +149,7 @@ function hadData({ host, machine }: MachineCheckInput, path: string): boolean {
 const unmounted = (examined: MachineCheckInput, isMeant: (path: string) => boolean): string | false => {
   const { host, machine } = examined;
   const folders = (machine.unmounted_folders ?? []).filter(path => isMeant(path) && !hadData(examined, path));
-  return (
-    folders.length > 0 && `/etc/fstab on ${host.address} has a disk for ${folders.join(' and ')} that is not mounted.`
-  );
+  return folders.length > 0 && describeUnmountedFolders(host.address, folders);
 };
 
 const MOUNT = {
@@ -158,7 +157,24 @@ const MOUNT = {
   fix: { todo: 'Mount it, or correct /etc/fstab', command: 'sudo mount -a' },
 };
 
+export const MOUNTED_FILES_EXIST: MachineCondition = {
+  name: 'files that containers mount',
+  appliesTo: 'nodes',
+  checkedBefore: 'start',
+  refusalCode: 'E_FILE_MISSING',
+  factCommands: null,
+  findFault: ({ host, machine }) => {
+    const missing = nodeServicesOf(host).flatMap(service =>
+      missingMountsOf({ host, service, machine, container: null }),
+    );
+    return missing.flatMap(({ kind, message }) => (kind === 'file' ? message : [])).join(' ') || false;
+  },
+  whyItMatters: 'Docker does not start a container without its files.',
+  fix: { todo: PUT_FILE_THERE, command: '' },
+};
+
 export const DISK_CONDITIONS: readonly MachineCondition[] = [
+  MOUNTED_FILES_EXIST,
   {
     name: 'disk of deploy_dir is mounted',
     appliesTo: 'all',

@@ -10,6 +10,7 @@ import {
   evaluateCondition,
   type MachineCondition,
 } from '../conditions/condition.ts';
+import { MOUNTED_FILES_EXIST } from '../conditions/disks.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
 import { findClone } from '../world/cloned-machines.ts';
 import {
@@ -217,9 +218,9 @@ const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
     one !== CLOCK_MATCHES_FRONTENDS,
 );
 
-/** Leaves out what only a new container needs, such as Compose, free ports and the declared memory. */
+/** Leaves out what only a new container needs, such as Compose, free ports and the declared memory and files. */
 const CONDITIONS_OF_EXISTING_CONTAINERS = PER_MACHINE_CONDITIONS.filter(
-  one => one === DOCKER_WORKS || one.checkedBefore !== 'anything',
+  one => one === DOCKER_WORKS || (one.checkedBefore !== 'anything' && one !== MOUNTED_FILES_EXIST),
 );
 
 /** Reports the machines whose SSH user lacks root rights, with one problem for each user name. */

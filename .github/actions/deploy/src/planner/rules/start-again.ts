@@ -2,6 +2,7 @@ import { type Advice, anyOf, way, yamlLine } from '#compiler/health/way-out.ts';
 import { isClockConfirmed, timekeepersOf } from '../world/clocks.ts';
 import { allFrontends, type BeNode, type ClusterView, type FeNode, isFrontend } from '../world/cluster-view.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { missingMountsOf } from '../world/missing-mounts.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { isDown } from '../world/node-state.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
@@ -25,6 +26,8 @@ export function whyNodeCouldNotStartAgain(
   const overwritten = container === 'same' ? findOverwrittenFiles(node) : null;
   if (overwritten !== null)
     return { message: `Its adopted container mounts the compiled ${overwritten.paths}.`, advice: overwritten.advice };
+  const [missing] = missingMountsOf(container === 'new' ? { ...node, container: null } : node);
+  if (missing !== undefined && missing.kind !== 'scratch') return missing;
   if (!isFrontend(node)) return findOlderCopy(node);
   const now = container === 'same' ? whyNodeDoesNotCount(v, node) : null;
   const found = now?.check.frontendLoses === 'start' ? now : whyNodeCouldNotStart(v, node);

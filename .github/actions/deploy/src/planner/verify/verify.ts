@@ -11,6 +11,7 @@ import {
 } from '../world/cluster-view.ts';
 import { isMajorityLost, lostMajorityProblem } from '../world/lost-majority.ts';
 import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
+import { isKeptFromStarting } from '../world/missing-mounts.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { isDown } from '../world/node-state.ts';
 import {
@@ -65,7 +66,7 @@ export function verifyCluster(
   const own = withoutOtherClusters(desired, after);
   const { hosts } = own;
   if (!after.cluster.known) {
-    const down = hosts.flatMap(host => silent(host, after)).map(stoppedOnPurpose(after));
+    const down = hosts.flatMap(host => silent(host, after)).map(stoppedOnPurpose(readOnlyView(desired, after)));
     return [
       ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
       ...lostDataDeviations(own, after),
@@ -150,10 +151,12 @@ const RESUME_REBOOT_HINT = `A deploy starts it. ${quoteCommand('reboot')} does t
  * container that exited on its own.
  */
 const stoppedOnPurpose =
-  ({ hosts }: World) =>
+  ({ world: { hosts }, frontends, backends }: ClusterView) =>
   (one: Deviation): Deviation => {
     if ((one.kind !== 'dead' && one.kind !== 'silent') || one.node === null || one.severity !== 'error') return one;
     if (findNodeContainer(hosts, one.node)?.state !== 'exited') return one;
+    const node = [...frontends, ...backends].find(({ key }) => key === one.node);
+    if (node !== undefined && isKeptFromStarting(node)) return { ...one, found: `${one.found}: it cannot start` };
     const machine = hosts[one.node.split('/')[0] ?? ''];
     const { reboot_phase = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
     if (reboot_phase === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, hint: START_HINT };

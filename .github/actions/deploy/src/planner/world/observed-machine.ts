@@ -56,6 +56,10 @@ export interface ObservedMachine {
    * Folders (deploy_dir and empty data folders) whose disk is in /etc/fstab but not mounted; absent if there are none.
    */
   readonly unmounted_folders?: readonly string[];
+  /** The same for folders of logs and spilled rows that a container already mounts. They keep no run from working. */
+  readonly unmounted_scratch_folders?: readonly string[];
+  /** The paths of `fe_files` and `be_files` that do not exist; absent if all do. */
+  readonly missing_files?: readonly string[];
   /** Absent if there are none. */
   readonly misplaced_folders?: readonly MisplacedFolder[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */
@@ -139,6 +143,10 @@ export interface Container {
   readonly settings_being_changed?: readonly string[];
   /** How the last process exited; absent if it succeeded, or has not exited since the last start. */
   readonly exit?: { readonly code: number; readonly oom_killed: boolean };
+  /** Docker could not start it, and does not try again by itself. */
+  readonly has_failed_to_start?: true;
+  /** The mounted paths of `fe_files` or `be_files` that have changed since its start; absent if there are none. */
+  readonly changed_files?: readonly string[];
   /** Path on the machine by path in the container, for bind mounts. */
   readonly mount_sources_by_target: Readonly<Record<string, string>>;
   /** A person made it, so it starts with its own files and variables, and not with the compiled ones. */

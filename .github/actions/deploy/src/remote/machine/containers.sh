@@ -22,6 +22,7 @@ do_activate() {
   release_held_files "$@" || exit 1
   start_new_container "$service" "$old_digest" "$new_digest" "$memory_nodes" ||
     go_on_with_old_container $? "$service" "$state" "$exit_seconds"
+  note_mounted_files "$service"
   remove_unused_secrets
 }
 
@@ -44,7 +45,8 @@ do_restart() {
     stop_container "$1" "$3" && docker start "$1"
   else
     docker restart "$1"
-  fi
+  fi || exit
+  note_mounted_files "$1"
 }
 
 # pull IMAGE SECONDS < settings of docker with a login, or nothing
@@ -126,10 +128,22 @@ exit_if_active() {
 # check_mounted_files UPLOAD: those of fe_files and be_files must be there. Compose would say so too, but only when the old
 # container may be gone.
 check_mounted_files() {
-  sed -n 's/^ *source: \(\/.*\)$/\1/p' "$dir/.staged/$1/docker-compose.yml" 2>/dev/null | while read -r mounted_file; do
+  mounted_files_in "$dir/.staged/$1/docker-compose.yml" | while read -r mounted_file; do
     [ -e "$mounted_file" ] || die "$mounted_file is missing there: put it there, or correct fe_files and be_files in cluster.yaml"
   done || exit 1
 }
+
+# mounted_files_in COMPOSE_FILE
+mounted_files_in() { sed -n 's/^ *source: \(\/.*\)$/\1/p' "$1" 2>/dev/null; }
+
+# note_mounted_files SERVICE: with these checksums, a file that is only written again does not count as changed
+note_mounted_files() (
+  sums=$(mounted_files_in "$(our_file docker-compose.yml)" | while read -r file; do [ ! -f "$file" ] || sha256sum "$file"; done)
+  case $1 in starrocks-[fb]e* | starrocks-cn) ;; *) exit 0 ;; esac
+  # A file may be a short password.
+  [ -z "$sums" ] || { make_parent "$dir/state/${1#starrocks-}/." && umask 077 && write "$dir/state/${1#starrocks-}/mounted.sha256" "$sums"; }
+  exit 0
+) 2>/dev/null
 
 # keep_secrets SERVICE: writes the payload, if there is one, where with-secrets.sh reads it. Only this user may read it.
 keep_secrets() {

@@ -80,6 +80,7 @@ interface DockerInspectOutput {
     readonly StartedAt: string;
     readonly ExitCode?: number;
     readonly OOMKilled?: boolean;
+    readonly Error?: string;
     readonly Health?: { readonly Status: Container['health'] };
   };
   readonly Mounts: readonly { readonly Source: string; readonly Destination: string }[];
@@ -220,8 +221,14 @@ export function parseInspectedContainers(
   });
 }
 
-const exitOf = ({ ExitCode = 0, OOMKilled = false }: DockerInspectOutput['State']): Pick<Container, 'exit'> =>
-  ExitCode === 0 && !OOMKilled ? {} : { exit: { code: ExitCode, oom_killed: OOMKilled } };
+const exitOf = ({
+  ExitCode = 0,
+  OOMKilled = false,
+  Error: error = '',
+}: DockerInspectOutput['State']): Pick<Container, 'exit' | 'has_failed_to_start'> => ({
+  ...((ExitCode !== 0 || OOMKilled) && { exit: { code: ExitCode, oom_killed: OOMKilled } }),
+  ...(error !== '' && { has_failed_to_start: true }),
+});
 
 function handMade(
   one: DockerInspectOutput,

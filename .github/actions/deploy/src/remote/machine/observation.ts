@@ -7,11 +7,12 @@ import { minifyScript } from '../../base/shell-text.ts';
 import { sudoersLine } from '../../base/user-name-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
-import type { DeployMarker, LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
+import type { Container, DeployMarker, LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import {
   allServicesOf,
   frontendFoldersOf,
   hasNoNodes,
+  nodeServicesOf,
   openedPorts,
   serviceStateFolder,
 } from '../../planner/world/placement.ts';
@@ -74,6 +75,9 @@ export function observeScriptArguments(host: CompiledHost, before: CachedMachine
       (service !== null && isKeyValueFile(path)) || CONTAINER_DEFINITION_FILES.includes(path)
         ? ['conf', path, sha256]
         : [],
+    ),
+    ...nodeServicesOf(host).flatMap(({ name, machine_files = [] }) =>
+      machine_files.flatMap(file => ['mounted', name, file.host]),
     ),
     ...containers.flatMap(service => Object.values(openedPorts(service)).flatMap(port => ['port', String(port)])),
     ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>
@@ -153,10 +157,13 @@ export function parseObservedMachine(
   );
   const inUse = containers.flatMap(({ container }) => Object.values(container.mount_sources_by_target));
   const unmounted = lines(text('unmounted')).filter(path => !(ofContainersOnly.includes(path) && inUse.includes(path)));
+  const unmountedInUse = lines(text('unmounted')).filter(path => !unmounted.includes(path));
   const [memory, clock = ''] = text('machine').split('\n');
   if (!/^\d{9,11}$/.test(clock)) throw unreadableClockError(host, clock);
   const nowMs = Number(clock) * 1000;
-  const own = withOverwrittenFiles(host, containers, placed).map(one => withAgeOfAdopted(one, nowMs));
+  const own = withOverwrittenFiles(host, containers, placed).map(one =>
+    withChangedFiles(withAgeOfAdopted(one, nowMs), all('written-file')),
+  );
   return {
     clock_skew_ms: skew(nowMs, asked, Date.now()),
     docker: parseDockerStatus(found('docker'), found('docker-error'), before.docker, unfit),
@@ -193,6 +200,8 @@ export function parseObservedMachine(
     ...(found('taken') !== null && { occupied_new_folders: lines(text('taken')) }),
     ...(found('brought') !== null && { folders_moved_by_hand: lines(text('brought')) }),
     ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
+    ...(unmountedInUse.length > 0 && { unmounted_scratch_folders: unmountedInUse }),
+    ...(found('missing-file') !== null && { missing_files: [...new Set(all('missing-file'))] }),
     ...parseMisplacedFolders(all('be'), text('elsewhere')),
     fe: parseFeData(text('fe'), Number(clock)),
     be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host, { containers: own, nowMs }))),
@@ -440,4 +449,14 @@ function isThisMachine(bootId: string): boolean {
     // Only Linux has the file.
     return false;
   }
+}
+
+/** @param facts each `SERVICE PATH SECONDS`, from `report_mounted_file` */
+function withChangedFiles(container: Container, facts: readonly string[]): Container {
+  const changed_files = facts.flatMap(fact => {
+    const [service, path = '', seconds] = fact.split(' ');
+    const isMounted = service === container.service && Object.values(container.mount_sources_by_target).includes(path);
+    return isMounted && Number(seconds) * 1000 > Date.parse(container.started_at) ? path : [];
+  });
+  return changed_files.length === 0 ? container : { ...container, changed_files };
 }

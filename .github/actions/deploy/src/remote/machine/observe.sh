@@ -2,7 +2,7 @@
 # if it is there. No here-document: bash before 5.1 writes each to a file, which fails on a full disk.
 #
 #   observe.sh [inside MEMORY] DEPLOY_DIR [again] [fe META STATE COPY] [be NAME STATE COPY COUNT FOLDER...]...
-#              [conf PATH SHA256]... [port N]... [image REF]... [disk PATH...]
+#              [conf PATH SHA256]... [mounted SERVICE PATH]... [port N]... [image REF]... [disk PATH...]
 #
 # Prints one line `seen base64`: facts, each `name bytes`, a newline, so many bytes, a newline; the last one is `end`.
 # Starting programs is slow, so the shell does what it can itself, and `again` skips what does not change within a run
@@ -316,8 +316,8 @@ describe_fe() {
   add_lines "$3/peers" peer
 }
 
-# lacks_state FOLDER: `doctor --fix` may have left its record before the folder got its disk
-lacks_state() { [ ! -e "$1/state" ] || [ "$(echo "$1"/state/*)" = "$1/state/history" ]; }
+# lacks_state FOLDER: without the disk, Docker makes an empty state/ at boot, and `doctor --fix` may have left its record
+lacks_state() { case $(echo "$1"/state/*) in "$1/state/*" | "$1/state/history") ;; *) return 1 ;; esac; }
 
 # is_unmounted FOLDER: succeeds if fstab names a disk for it, and nothing is mounted there
 is_unmounted() {
@@ -449,6 +449,20 @@ report_other_conf() {
     *) [ ! -r "$dir/$1" ] || fact text "$1$line_end$(head -c 100000 "$dir/$1")$line_end" ;;
   esac
   [ ! -r "$dir/.held/$1" ] || fact text ".held/$1$line_end$(head -c 100000 "$dir/.held/$1")$line_end"
+}
+
+# report_mounted_file SERVICE PATH: reports that it is missing, or else its time unless it is as at the last start by a run
+report_mounted_file() {
+  find_existing "$2"
+  if [ "$existing_path" != "$2" ]; then
+    # A folder that this user cannot enter may hold the file.
+    if [ -x "$existing_path" ] || [ ! -d "$existing_path" ]; then fact missing-file "$2"; fi
+    return
+  fi
+  sums=$dir/state/${1#starrocks-}/mounted.sha256
+  [ -f "$2" ] || return 0
+  if [ -r "$sums" ] && sum=$(timeout 3 sha256sum "$2" 2>/dev/null) && grep -qxF "$sum" "$sums"; then return; fi
+  fact written-file "$1 $2 $({ stat -c %Z "$2" && stat -Lc %Z "$2"; } | sort -n | tail -n 1)"
 }
 
 # report_vacant_storage MOUNTS DECLARED: a BE may leave a folder behind that nobody declares any more, if that is empty
@@ -682,6 +696,7 @@ while [ $# -gt 0 ]; do
     fe) report_fe "$2" "$3" "$4"; shift 4 ;;
     be) shift; report_be "$@"; shift $((4 + $4)) ;;
     conf) report_other_conf "$2" "$3" "$file_hashes"; shift 3 ;;
+    mounted) report_mounted_file "$2" "$3"; shift 3 ;;
     port) ports="$ports$2 "; shift 2 ;;
     image) images="$images $2"; shift 2 ;;
     disk) shift; break ;;

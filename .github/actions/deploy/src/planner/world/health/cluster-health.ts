@@ -1,7 +1,14 @@
 import { type JudgedCheck, judgeHealth, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
-import { clusterFactsOf, frontendFactsOf, machineFactsOf, nodeFactsOf, olderCopiesOn } from './health-facts.ts';
+import {
+  clusterFactsOf,
+  frontendFactsOf,
+  machineFactsOf,
+  mountsOn,
+  nodeFactsOf,
+  olderCopiesOn,
+} from './health-facts.ts';
 
 /** The result of one health check for one node, one machine or the cluster. */
 export interface HealthFinding extends JudgedCheck {
@@ -22,7 +29,11 @@ export function healthFindingsOf(v: ClusterView): HealthFinding[] {
     ...v.desired.hosts.flatMap(host =>
       at(
         host.address,
-        judgeHealth('machine', { ...machineFactsOf(v, host), olderCopyMessages: olderCopiesOn(v, host) }),
+        judgeHealth('machine', {
+          ...machineFactsOf(v, host),
+          olderCopyMessages: olderCopiesOn(v, host),
+          mounts: mountsOn(v, host),
+        }),
       ),
     ),
     ...at(null, tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(v, tablet_health))),

@@ -14,6 +14,7 @@ import { callsItselfLeader } from '#compiler/health/recovery-checks.ts';
 import { clockOffsetFromFrontends } from '../clocks.ts';
 import type { ClusterNode, ClusterView, FeNode, Fleet } from '../cluster-view.ts';
 import { leaderRow } from '../member-rows.ts';
+import { missingMountsOf } from '../missing-mounts.ts';
 import { isAnswering } from '../node-state.ts';
 import { findOlderCopy } from '../older-copies.ts';
 import { isComputeService } from '../placement.ts';
@@ -139,6 +140,7 @@ export const machineFactsOf = (fleet: Fleet, { address, fe }: CompiledHost): Mac
   hasFrontend: fe !== null,
   clockOffset: fleet.machines.has(address) ? knownValue(clockOffsetFromFrontends(address, fleet)) : NOT_READ,
   olderCopyMessages: NOT_READ,
+  mounts: NOT_READ,
 });
 
 /** Leaves out nodes that are down: they are reported as down, and their diagnosis names the older copy. */
@@ -150,3 +152,16 @@ export const olderCopiesOn = (v: ClusterView, host: CompiledHost): MachineFacts[
         ),
       )
     : NOT_READ;
+
+/** Leaves out nodes that are down, as `olderCopiesOn` does. */
+export function mountsOn(v: ClusterView, host: CompiledHost): MachineFacts['mounts'] {
+  if (!v.machines.has(host.address)) return NOT_READ;
+
+  const nodes = [...v.frontends, ...v.backends].filter(node => node.host === host && isAnswering(node));
+  return knownValue({
+    missing: nodes.flatMap(missingMountsOf),
+    changed: nodes.flatMap(({ service, container }) =>
+      (container?.changed_files ?? []).map(path => ({ service: service.name, path })),
+    ),
+  });
+}
