@@ -135,6 +135,10 @@ export default defineConfig({
           hookTimeout: 90_000,
         },
       },
+      {
+        extends: true,
+        test: { name: 'vm', include: ['test/vm/*.vm.test.ts'], testTimeout: 1_800_000, hookTimeout: 900_000 },
+      },
       { extends: true, test: { name: 'start', include: [FIRST_STORY], ...STORY_SETTINGS } },
       { extends: true, test: { name: 'story', include: STORIES, ...STORY_SETTINGS } },
       {

@@ -122,6 +122,25 @@ jobs:
           path: report
           overwrite: true
 
+  vm:
+    needs: scope
+    if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: '20'
+          package-manager-cache: false
+      - run: sudo apt-get update && sudo apt-get install -y apt-utils debian-archive-keyring default-mysql-client mmdebstrap qemu-system-x86 qemu-utils
+      - run: npm ci
+      - run: sudo env "PATH=$PATH" npm run test:vm
+
   table:
     needs: [scope, starrocks]
     if: always() && needs.scope.outputs.all == 'true' && inputs.part != 'others'

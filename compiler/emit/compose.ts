@@ -3,7 +3,7 @@ import type { AuxiliaryServiceKind, ServiceName } from '../contract/cluster-json
 import type { Be, ContainerFile, Fe, Host } from '../model/cluster.ts';
 import { auxiliaryServiceName } from '../monitoring/service-kinds.ts';
 import { mebibyte, parseSize } from '../rules/size.ts';
-import { BE_STOP_SECONDS } from './conf.ts';
+import { BE_STOP_SECONDS, FE_STOP_SECONDS } from './conf.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';
 import {
   BE_SPILL_MOUNT,
@@ -167,7 +167,7 @@ function feService(host: Host, fe: Fe): ComposeService {
     command: command('fe-entrypoint.sh', 'fe', host, fe),
     ...settings(host, 'fe'),
     ...memoryNodesExtension(host.resources.memory_nodes),
-    ...limits('starrocks-fe', 'FE', '60s', host),
+    ...limits('starrocks-fe', 'FE', `${FE_STOP_SECONDS}s`, host),
     volumes: [
       `${sources.meta}:${STARROCKS_ROOT}/fe/meta`,
       // `INSTALL PLUGIN` unpacks into this folder, and every FE reads it when it starts.

@@ -10,6 +10,9 @@ import { GENERATED_NOTICE } from './mounted-file.ts';
 /** Seconds that a BE or compute node gets from SIGTERM until Docker kills it. */
 export const BE_STOP_SECONDS = 120;
 
+/** The time that Docker gives an FE to stop. */
+export const FE_STOP_SECONDS = 60;
+
 /** Seconds of `BE_STOP_SECONDS` that a BE needs to close its storage after its last query has ended. */
 const EXIT_SECONDS = 20;
 

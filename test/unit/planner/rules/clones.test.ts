@@ -180,15 +180,15 @@ describe('machines that take over addresses are no clones', () => {
 describe('a copy that takes the place of its stopped original', () => {
   const replaced = { ...four(), hosts: four().hosts.filter(({ address }) => address !== ORIGINAL) };
   const leaving_hosts = three.hosts.filter(({ address }) => address === ORIGINAL);
-  const after = (world: World) => ({ ...withDisksOf(world, ORIGINAL, COPY), leaving_hosts });
+  const withCopy = (world: World) => ({ ...withDisksOf(world, ORIGINAL, COPY), leaving_hosts });
 
   it('is refused while the original answers, which stays a member', () => {
-    const world = after(down(healthy, ORIGINAL));
+    const world = withCopy(down(healthy, ORIGINAL));
     expect([codes(replaced, world), plannedSteps(replaced, world)]).toEqual([[`E_CLONE ${COPY}`], []]);
   });
 
   it('keeps the BE once the original is switched off', () => {
-    const world = after(unreachable(healthy, ORIGINAL));
+    const world = withCopy(unreachable(healthy, ORIGINAL));
     expect(codes(replaced, world)).toEqual([]);
     expect(
       makePlan(replaced, world, everything).waves.flatMap(({ steps }) => steps.map(({ action }) => action)),

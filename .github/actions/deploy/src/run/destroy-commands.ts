@@ -1,6 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { BOOT_FILES, BOOT_UNITS } from '../planner/conditions/boot-units.ts';
 import { type FilledFolder, filledFoldersOf } from '../planner/world/filled-folders.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import { isInDeployDir } from '../planner/world/written-folders.ts';
@@ -27,6 +28,10 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
     '#   from version 0.8.0 or earlier: the commands list it',
     '# - folders that cluster.yaml no longer names, such as FOLDER.moved after a move',
     "# - Docker's images",
+    '# - the changes of `doctor --fix`. To remove its systemd units, run there',
+    `#   systemctl disable --now ${BOOT_UNITS.join(' ')}`,
+    '#   and delete /var/lib/starrocks-ha and',
+    ...BOOT_FILES.map(path => `#   ${path}`),
     ...selectHostsByAddress(cluster, hosts).flatMap(host => commandsOf(cluster, host)),
     '',
   ].join('\n');

@@ -381,6 +381,26 @@ refuse() {
   done
 }
 
+# await_disk REASON: a container does not see a disk that is mounted after its start. So it ends, and Docker starts it again.
+await_disk() {
+  say "NOT STARTED: $1"
+  nap "$REFUSE_SECONDS"
+  die 'looking at the metadata again'
+}
+
+# Prints the path of the metadata inside its file system: /fe on a disk at /data, but /data/fe while that disk is not mounted.
+meta_place() {
+  local place target
+  while read -r _ _ _ place target _; do
+    [[ $target != "$META" ]] || echo "${place%/}/"
+  done <"${FE_MOUNTINFO:-/proc/self/mountinfo}"
+}
+
+# The note is in the container, because a new container may get another folder on purpose.
+note_meta_place() { meta_place >"$META.place" || true; }
+
+is_below_its_disk() { [[ -s $META.place && $(meta_place) == ?*"$(<"$META.place")" ]]; }
+
 main() {
   read_env
   check_env
@@ -396,16 +416,14 @@ main() {
         refuse "a join was cut off, and $META cannot be trusted. Deploy again (it moves the folder aside and joins), or move it aside by hand and restart this container." whole
       fi
       if remembers member && is_older_copy "$META/image"; then
-        say "NOT STARTED: $META holds an older copy of the metadata than this FE last ran with. Is its disk mounted?"
-        # A container does not see a disk that is mounted after its start. So it ends, and Docker starts it again.
-        nap "$REFUSE_SECONDS"
-        die 'looking at the metadata again'
+        await_disk "$META holds an older copy of the metadata than this FE last ran with. Is its disk mounted?"
       fi
       for peer in $(peers); do
         if has_left "$peer"; then
           refuse "$peer leads the cluster without this FE, which was dropped or lost in a recovery. Deploy again (it moves the folder aside and joins), or remove this container." whole
         fi
       done
+      note_meta_place
       lay_recovery_conf
       say "starting with the metadata of cluster $(cluster_id)"
       start
@@ -418,11 +436,17 @@ main() {
   if [[ $FE_INDEX == 0 ]] && ! remembers member && ! remembers joining && [[ -z $(peers) ]]; then
     say "founding the cluster ${CLUSTER:-}: the metadata is empty, and this machine has never met another FE"
     remember founding ''
+    note_meta_place
     start
   fi
   if [[ $FE_INDEX == 0 && -z $(peers) ]]; then
-    refuse "$META is empty, and this machine was part of cluster $(cat "$STATE/member" "$COPY/member" 2>/dev/null | head -n 1). Is its disk mounted? It founds no second cluster: deploy again, so that it learns of the other FEs and joins them." empty
+    remember refused ''
+    await_disk "$META is empty, and this machine was part of cluster $(cat "$STATE/member" "$COPY/member" 2>/dev/null | head -n 1). Is its disk mounted? It founds no second cluster: deploy again, so that it learns of the other FEs and joins them."
   fi
+  if is_below_its_disk; then
+    await_disk "$META is empty, and is no longer on its own disk. Is its disk mounted? If the disk is gone for good, remove this container, and deploy."
+  fi
+  note_meta_place
   await_cluster
   say "joining with the helpers $helpers"
   remember joining ''

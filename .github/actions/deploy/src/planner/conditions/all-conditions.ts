@@ -1,4 +1,5 @@
 import { ACCESS_CONDITIONS } from './access.ts';
+import { NODES_FOLLOW_THE_MACHINE } from './boot-units.ts';
 import { CLOCK_CONDITIONS } from './clock.ts';
 import type { MachineCondition } from './condition.ts';
 import { DISK_CONDITIONS } from './disks.ts';
@@ -24,4 +25,5 @@ export const MACHINE_CONDITIONS: readonly MachineCondition[] = [
   ...NETWORK_CONDITIONS,
   ...PORT_CONDITIONS,
   ...SURVIVES_REBOOT_CONDITIONS,
+  NODES_FOLLOW_THE_MACHINE,
 ];

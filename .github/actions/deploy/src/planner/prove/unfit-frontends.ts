@@ -49,6 +49,7 @@ export function failedChecksOfFrontend(
       hasFrontend: true,
       clockOffset: knownValue(clockOffset ?? null),
       olderCopyMessages: NOT_READ,
+      mounts: NOT_READ,
     }),
   ].flatMap(({ check, level }) => (level === 'fail' && check.frontendLoses !== undefined ? check : []));
 }

@@ -105,7 +105,11 @@ export function verifyCluster(
   ];
   // Report unreadable settings only if there is no error: a failed node can be their cause, and matters more.
   const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadableSettingDeviations(v);
-  return [...found.map(stoppedOnPurpose(after)), ...unread, ...proxyAndMonitoringDeviations(own, after)];
+  return [
+    ...found.map(stoppedOnPurpose(readOnlyView(desired, after))),
+    ...unread,
+    ...proxyAndMonitoringDeviations(own, after),
+  ];
 }
 
 /**
