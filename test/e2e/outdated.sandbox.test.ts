@@ -1,5 +1,6 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { appendFileSync, readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { encodeApproval } from '#deploy/run/approval.ts';
 import { program } from '../program.ts';
@@ -23,12 +24,13 @@ function declare(query_timeout: number, machines = 2): void {
   project.commit('Merge pull request #8 from acme/tune\n\nMore capacity');
 }
 
-const command = (...words: string[]) =>
-  execFileSync('node', [...program(), ...words, '--identity', project.keepKey()], {
-    cwd: project.folder,
-    encoding: 'utf8',
-    stdio: 'pipe',
-  });
+const command = async (...words: string[]) =>
+  (
+    await promisify(execFile)('node', [...program(), ...words, '--identity', project.keepKey()], {
+      cwd: project.folder,
+      maxBuffer: 2 ** 26,
+    })
+  ).stdout;
 
 describe('a checkout that has not pulled', () => {
   it('cannot undo a deploy that has sent only SQL, not even with --hosts', async () => {
@@ -87,7 +89,7 @@ describe('history', () => {
   it('keeps the run that added a machine that has left, with the title of its pull request', async () => {
     declare(900);
     await cluster.deploy();
-    const runs = JSON.parse(command('history', '--json', '--since', 'yesterday'));
+    const runs = JSON.parse(await command('history', '--json', '--since', 'yesterday'));
     expect(runs).toContainEqual(
       expect.objectContaining({
         subject: 'More capacity (#8)',
@@ -96,15 +98,11 @@ describe('history', () => {
     );
   });
 
-  it("finds each SET GLOBAL in a real FE's audit log, with its user", () => {
+  it("finds each SET GLOBAL in a real FE's audit log, with its user", async () => {
     // The machine's clock is known only to a second, and this must not count as a part of the last run.
     const time = new Date(Date.now() + 5000).toISOString().replace('T', ' ');
     appendFileSync(onMachine('log/fe/fe.audit.log'), transcript('set-global-audit.txt').replace(/^\d\S+ \S+/gm, time));
-    expect(
-      command('history')
-        .match(/(?<=SET GLOBAL ).*/g)
-        ?.sort(),
-    ).toEqual([
+    expect((await command('history')).match(/(?<=SET GLOBAL ).*/g)?.sort()).toEqual([
       'insert_timeout = 99, by root',
       'pipeline_dop = 1, by root',
       'query_timeout = 11, by root',
@@ -117,15 +115,15 @@ describe('history', () => {
 describe('the secrets that a real FE has logged', () => {
   it.each([[[]], [['--json']], [['--grep', 'ZZ']], [['--since', '2020-01-01']]])(
     'are not in `logs` with %j',
-    options => {
+    async options => {
       appendFileSync(onMachine('log/fe/fe.log'), transcript('logged-secrets.txt'));
-      const output = command('logs', ...options);
+      const output = await command('logs', ...options);
       expect([output.includes('aws.s3.secret_key=***'), output.match(/ZZ\d\d/g)]).toEqual([true, null]);
     },
   );
 
-  it('are not in the folder for support, which git ignores', () => {
-    command('logs', '--out', 'support');
+  it('are not in the folder for support, which git ignores', async () => {
+    await command('logs', '--out', 'support');
     const log = readFileSync(`${project.folder}/support/${cluster.host(0).address}/starrocks-fe/fe.log`, 'utf8');
     expect([log.includes('aws.s3.secret_key=***'), log.match(/ZZ\d\d/g)]).toEqual([true, null]);
     expect(git('status', '--porcelain', 'support')).toBe('');
