@@ -71,3 +71,22 @@ export function resolveS3Endpoint(properties: Properties, key: BucketKey): Prope
     ...(region && { 'aws.s3.region': region }),
   };
 }
+
+/** The property that names the server, by the scheme of a location. */
+export const ENDPOINT_PROPERTIES: Properties = {
+  s3: 'aws.s3.endpoint',
+  azblob: 'azure.blob.endpoint',
+  adls2: 'azure.adls2.endpoint',
+  gs: 'gcp.gcs.endpoint',
+};
+
+export const endpointPropertyOf = (location: string): string => ENDPOINT_PROPERTIES[location.replace(/:.*/s, '')] ?? '';
+
+/** Returns the endpoint as a storage volume gets it; '' for the provider's default. */
+export const volumeEndpointOf = ({
+  location,
+  properties,
+}: {
+  readonly location: string;
+  readonly properties: Properties;
+}): string => resolveS3Endpoint(properties, 'shared_data')[endpointPropertyOf(location)] ?? '';

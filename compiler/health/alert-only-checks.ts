@@ -2,7 +2,7 @@
  * Checks that only Prometheus judges, because they need the history of a metric. Commands report a node that is down
  * at once, as a difference from cluster.yaml. The leader's metrics are 0 on all other FEs.
  */
-import type { AlertContext, HealthCheck } from './health-check.ts';
+import { type AlertContext, type HealthCheck, timedOutScrapes } from './health-check.ts';
 import { anyOf, byHand, command, manualWay, way, worded } from './way-out.ts';
 
 const leader = ({ metricSelector }: AlertContext): string => metricSelector('node_info', { type: 'is_master' });
@@ -14,10 +14,21 @@ const draining = ({ metricSelector }: AlertContext): string =>
 const backendCount = ({ metricSelector }: AlertContext, state: string): string =>
   `sum by (cluster, host) (${metricSelector('node_info', { state }, ['type=~"be_node_num|cn_node_num"'])})`;
 
+function noLeaderExpression(context: AlertContext): string {
+  const frontends = { service: 'starrocks-fe' };
+  const timedOut = timedOutScrapes(context, frontends);
+  const journal = context.metricSelector('starrocks_fe_max_journal_id');
+  return `count by (cluster) (${context.metricSelector('up', frontends)} unless ${timedOut})
+  unless on (cluster) ${leader(context)}
+  unless on (cluster) (${journal} > ${journal} offset 1m
+    and on (cluster) ${timedOut})`;
+}
+
 export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'no-leader',
     subject: 'cluster',
+    modes: 'both',
     healthyStateText: 'a leader',
     failsWhen: 'when no FE has led for a minute',
     whyItMatters: 'Nobody can load data or change a table.',
@@ -25,7 +36,9 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     alert: context => ({
       name: 'StarRocksNoLeader',
       severity: 'critical',
-      expr: `count by (cluster) (${context.metricSelector('up', { service: 'starrocks-fe' })})\n  unless on (cluster) ${leader(context)}`,
+      expr: noLeaderExpression(context),
+      comment:
+        'An FE whose metrics time out may still lead. It does if the journal of another FE grows.\nIf all FEs time out, only StarRocksFeDown fires.',
       for: '1m',
       summary: 'No FE has led the cluster {{ $labels.cluster }} for a minute: nobody can load data or change a table.',
     }),
@@ -33,6 +46,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'fe-down',
     subject: 'cluster',
+    modes: 'both',
     healthyStateText: 'an answer from each FE',
     failsWhen: 'when an FE that is not in maintenance has not answered for 2 minutes',
     whyItMatters: 'The cluster stops when half of its followers are down.',
@@ -51,12 +65,14 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'be-down',
     subject: 'cluster',
+    modes: 'both',
     healthyStateText: 'an answer from each BE',
-    failsWhen: 'when a BE that is not in maintenance has not answered for 5 minutes',
-    whyItMatters: 'Its tablets lack a replica.',
+    failsWhen: 'when a BE or compute node that is not in maintenance has not answered for 5 minutes',
+    whyItMatters:
+      "A BE's tablets lack a replica then. Without a compute node, the others get its work, and must fill their caches.",
     advice: anyOf(
       way`Run ${command('diagnose')} for the cause.`,
-      way`${command('deploy')} starts a BE that is stopped.`,
+      way`${command('deploy')} starts a node that is stopped.`,
     ),
     alert: ({ metricSelector }) => ({
       name: 'StarRocksBeDown',
@@ -70,9 +86,10 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'no-heartbeat',
     subject: 'cluster',
+    modes: 'both',
     healthyStateText: 'a heartbeat from each BE',
-    failsWhen: 'when the leader has not heard a running BE for 5 minutes',
-    whyItMatters: 'The leader does not use that BE.',
+    failsWhen: 'when the leader has not heard a running BE or compute node for 5 minutes',
+    whyItMatters: 'The leader does not use that node.',
     advice: way`Run ${command('status')}: it shows which node is not alive. Look for a firewall between the leader and heartbeat_service_port of that node.`,
     alert: context => ({
       name: 'StarRocksBeWithoutHeartbeat',
@@ -92,6 +109,7 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'tablets-unhealthy',
     subject: 'cluster',
+    modes: 'shared-nothing',
     healthyStateText: 'repairs of tablets that end',
     warnsWhen: 'when StarRocks has been repairing tablets for 30 minutes',
     whyItMatters: 'Another failure may cost the last replica.',
@@ -114,6 +132,7 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'loads-fail',
     subject: 'cluster',
+    modes: 'both',
     healthyStateText: 'transactions that succeed',
     warnsWhen: 'when more than a tenth of the transactions of 15 minutes have failed',
     whyItMatters: 'Their rows are missing.',
@@ -137,6 +156,7 @@ sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
   {
     name: 'drain-stuck',
     subject: 'cluster',
+    modes: 'shared-nothing',
     healthyStateText: 'a drain that goes on',
     warnsWhen: 'when no tablet has left a draining BE for 30 minutes',
     whyItMatters: 'The BE cannot leave the cluster.',

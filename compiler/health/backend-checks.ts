@@ -56,6 +56,7 @@ const ofDataDisks = ({ metricSelector }: AlertContext, metric: string): string =
 const DISK_FILLING: HealthCheck<'be'> = {
   name: 'disk-filling',
   subject: 'be',
+  modes: 'shared-nothing',
   healthyStateText: 'room for its data',
   warnsWhen: `when a data disk of a BE is more than ${100 * FILLING} % full`,
   whyItMatters: 'Loads fail when it is full.',
@@ -94,6 +95,7 @@ function diskFullExpression(context: AlertContext): string {
 export const DISK_FULL: HealthCheck<'be'> = {
   name: 'disk-full',
   subject: 'be',
+  modes: 'shared-nothing',
   code: 'D_STORAGE_DISK',
   healthyStateText: 'room for its data',
   failsWhen:
@@ -121,6 +123,7 @@ export const DISK_FULL: HealthCheck<'be'> = {
 export const CACHE_FULL: HealthCheck<'be'> = {
   name: 'cache-full',
   subject: 'be',
+  modes: 'both',
   healthyStateText: 'room for its cache',
   warnsWhen: `when a disk with the cache of a compute node is more than ${100 * FILLING} % full`,
   whyItMatters: 'The cache holds only copies, but queries get slower as it shrinks, and fail if they cannot spill.',
@@ -147,6 +150,7 @@ function brokenDisks(samples: readonly MetricSample[]): KnownOrUnknown<string[]>
 export const DISK_BROKEN: HealthCheck<'be'> = {
   name: 'disk-broken',
   subject: 'be',
+  modes: 'both',
   healthyStateText: 'disks that work',
   failsWhen:
     'when the BE has given up a disk that it cannot read or write. With the default of `max_percentage_of_error_disk`, the BE exits instead',
@@ -175,6 +179,7 @@ const MANY_VERSIONS = 0.5;
 const TABLET_VERSIONS: HealthCheck<'be'> = {
   name: 'tablet-versions',
   subject: 'be',
+  modes: 'shared-nothing',
   healthyStateText: 'tablets with few versions',
   warnsWhen: `when a tablet has ${100 * MANY_VERSIONS} % of \`tablet_max_versions\``,
   failsWhen: 'beyond that limit',

@@ -19,6 +19,7 @@ export const MAX_CLOCK_DELTA_MS = 5000;
 export const WRONG_CLOCK: HealthCheck<'machine'> = {
   name: 'wrong-clock',
   subject: 'machine',
+  modes: 'both',
   code: 'D_CLOCK',
   healthyStateText: 'the clock of the FEs',
   warnsWhen: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the followers`,
@@ -37,6 +38,7 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
 const OLDER_COPY: HealthCheck<'machine'> = {
   name: 'older-copy',
   subject: 'machine',
+  modes: 'both',
   healthyStateText: 'the data folders with which its nodes have started',
   warnsWhen: 'when a node runs, and its machine shows an older copy in the place of its data',
   whyItMatters: 'The node would not start again.',
@@ -50,6 +52,7 @@ const OLDER_COPY: HealthCheck<'machine'> = {
 const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
   name: `unknown-${subject}-setting`,
   subject,
+  modes: 'both',
   healthyStateText: `only keys under ${subject}_conf that StarRocks has`,
   warnsWhen: `of a key under \`${subject}_conf\` that the running ${subject.toUpperCase()} does not list`,
   whyItMatters: 'StarRocks ignores such a line silently.',
@@ -80,6 +83,7 @@ export const RESTORE_TABLES = phrase`restore each of these tables from a backup:
 const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',
   subject: 'cluster',
+  modes: 'shared-nothing',
   healthyStateText: 'a readable replica of each tablet',
   failsWhen: "when a tablet of a user's table or materialized view has no complete replica on a live BE",
   whyItMatters: 'Queries that read them fail.',
@@ -101,6 +105,7 @@ const WAIT_FOR_COPIES = anyOf(
 const MISSING_REPLICAS: HealthCheck<'cluster'> = {
   name: 'missing-replicas',
   subject: 'cluster',
+  modes: 'shared-nothing',
   healthyStateText: 'all replicas of each tablet',
   warnsWhen:
     'when StarRocks counts unhealthy tablets in a database, and a replica there is marked bad, is gone, or is on a dead BE',
@@ -124,6 +129,7 @@ const MISSING_REPLICAS: HealthCheck<'cluster'> = {
 export const FEW_REPLICAS: HealthCheck<'cluster'> = {
   name: 'few-replicas',
   subject: 'cluster',
+  modes: 'shared-nothing',
   healthyStateText: 'as many replicas as `default_replication_num` in each table',
   warnsWhen: 'when a partition of a table has fewer replicas than `default_replication_num`',
   whyItMatters: 'A table with one replica is lost with its machine, and loads into one with two can stop.',
@@ -141,6 +147,7 @@ export const FEW_REPLICAS: HealthCheck<'cluster'> = {
 const ERROR_STATE: HealthCheck<'cluster'> = {
   name: 'replica-error-state',
   subject: 'cluster',
+  modes: 'shared-nothing',
   healthyStateText: 'no replica in error state',
   warnsWhen: 'when a replica of a primary-key table is in error state',
   whyItMatters: 'Such a replica serves no query and takes no write, and StarRocks counts its tablet as healthy.',
@@ -153,6 +160,7 @@ const ERROR_STATE: HealthCheck<'cluster'> = {
 const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
   name: 'replicas-differ',
   subject: 'cluster',
+  modes: 'shared-nothing',
   healthyStateText: 'the same data in all replicas of a tablet',
   warnsWhen: 'when the nightly comparison of StarRocks has found replicas with different data',
   whyItMatters: 'Queries may return either data.',

@@ -1,5 +1,13 @@
 /** Docker restarts a node that has crashed, so the node is up again before any other check looks. */
-import { failure, type HealthCheck, judgeReading, type NodeFacts, type Trouble, warning } from './health-check.ts';
+import {
+  failure,
+  type HealthCheck,
+  judgeReading,
+  type NodeFacts,
+  type Trouble,
+  timedOutScrapes,
+  warning,
+} from './health-check.ts';
 import { anyOf, command, DEPLOY, way, yamlKeyUnder } from './way-out.ts';
 
 /** One or two restarts are no sign of damage: a leader exits whenever it loses its quorum, or hands over. */
@@ -31,6 +39,7 @@ const crashCheck = (
 ): HealthCheck => ({
   name: `${subject}-crashes`,
   subject,
+  modes: 'both',
   code: 'D_CRASHES',
   healthyStateText: 'a process that keeps running',
   warnsWhen: `when Docker has restarted the node ${MANY_RESTARTS} times since a deploy, a person or a boot started it, if the last restart was within the past day`,
@@ -38,13 +47,14 @@ const crashCheck = (
   whyItMatters: 'Each crash fails the queries and loads that run there.',
   advice: anyOf(way`Run ${command('diagnose')} for the last lines before the exit.`, RESET_COUNT),
   judge: judgeCrashes,
-  alert: ({ metricSelector }) => ({
+  alert: context => ({
     name: alertName,
     severity: 'warning',
-    expr: `resets(${metricSelector('up', { ...target, maintenance: '' })}[30m]) >= ${MANY_RESTARTS}`,
+    expr: `resets((${context.metricSelector('up', { ...target, maintenance: '' })}\n  unless ${timedOutScrapes(context, target)})[30m:15s]) >= ${MANY_RESTARTS}`,
     for: '1m',
     summary: '{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes.',
-    comment: 'A deploy or a reboot stays below this limit. A restart between two scrapes is not counted.',
+    comment:
+      'A deploy or a reboot stays below this limit. A restart between two scrapes is not counted, nor is a timeout.',
   }),
 });
 

@@ -40,6 +40,7 @@ const AMPLE_META_FREE_BYTES = 2 * MIN_META_FREE_BYTES;
 export const META_DISK: HealthCheck<'fe'> = {
   name: 'meta-disk',
   subject: 'fe',
+  modes: 'both',
   code: 'D_META_DISK',
   healthyStateText: 'room for its metadata',
   warnsWhen: `with less than ${formatGigabytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
@@ -69,6 +70,7 @@ const MAX_ENTRIES_BEHIND = 10_000;
 const LAGGING: HealthCheck<'fe'> = {
   name: 'lagging',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: `ReplayedJournalId within ${MAX_ENTRIES_BEHIND} of the leader's`,
   failsWhen: `when a live FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
   whyItMatters: 'It answers with old metadata, and could not lead at once.',
@@ -104,6 +106,7 @@ const IMAGE_INTERVAL = { edit_log_roll_num: 50_000 };
 const JOURNAL_KEPT: HealthCheck<'fe'> = {
   name: 'journal-kept',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'a journal that is deleted after each image',
   warnsWhen: 'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
   whyItMatters: 'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
@@ -127,6 +130,7 @@ const OLD_IMAGE_MINUTES = 30;
 const CHECKPOINT: HealthCheck<'fe'> = {
   name: 'checkpoint',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'a recent image of the metadata',
   warnsWhen: `when the last metadata image is ${OLD_IMAGE_MINUTES} minutes old, and the journal has since grown by twice \`edit_log_roll_num\` entries`,
   whyItMatters: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
@@ -188,6 +192,7 @@ function judgeHeap({ address, metrics }: NodeFacts): Trouble | null {
 const HEAP: HealthCheck<'fe'> = {
   name: 'heap',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'room in its heap',
   warnsWhen: `when the old generation takes ${100 * HEAP_FULL} % of an FE's JVM heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
   whyItMatters: 'An FE with a full heap pauses for seconds, and then crashes.',
@@ -213,6 +218,7 @@ const MANY_CONNECTIONS = 0.8;
 const CONNECTIONS: HealthCheck<'fe'> = {
   name: 'connections',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'free connections',
   warnsWhen: `when the connections to an FE reach ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
   failsWhen: 'when all connections are in use, or the FE refuses this program because of a connection limit',
@@ -268,6 +274,7 @@ function judgeUser(address: string, { user, open, limit }: UserConnections): Tro
 const USER_CONNECTIONS: HealthCheck<'fe'> = {
   name: 'user-connections',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'free connections for each user',
   warnsWhen: `when a user has ${100 * MANY_CONNECTIONS} % of its \`max_user_connections\` on one FE`,
   whyItMatters: 'At that limit the FE refuses this user, although it has free connections.',
@@ -288,6 +295,7 @@ const CERTIFICATE_WARNING_DAYS = 21;
 const CERTIFICATE: HealthCheck<'fe'> = {
   name: 'certificate',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'a valid certificate',
   warnsWhen: `${CERTIFICATE_WARNING_DAYS} days before the certificate of an FE with \`ssl_keystore_location\` expires`,
   failsWhen: 'once it has expired',

@@ -1,6 +1,8 @@
 /** Defines a health check, and the facts that it may read. */
+
 import type { ServiceName } from '../contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../contract/known-or-unknown.ts';
+import type { StorageModes } from './storage-modes.ts';
 import type { Advice } from './way-out.ts';
 
 /** Stands for a fact that the node does not have, such as the certificate of an FE without TLS. */
@@ -152,7 +154,15 @@ export interface StoppedView {
   readonly reason: string;
 }
 
+/** The result of asking the bucket of `shared_data` from one of the machines. */
+export interface BucketFacts {
+  readonly failure: { readonly message: string; readonly hint: string } | null;
+  /** One sentence about what was not tested, and why. */
+  readonly untested: string | null;
+}
+
 export interface FactsBySubject {
+  readonly bucket: BucketFacts;
   readonly fe: FrontendFacts;
   readonly be: NodeFacts;
   readonly machine: MachineFacts;
@@ -237,10 +247,15 @@ export interface AlertContext {
   readonly acceptedWarnings: readonly string[];
 }
 
+/** Selects the nodes whose metrics have timed out. A process that is gone refuses the connection at once. */
+export const timedOutScrapes = ({ metricSelector }: AlertContext, target: Readonly<Record<string, string>>): string =>
+  `(${metricSelector('up', target)} == 0 and ${metricSelector('scrape_duration_seconds', target)} > 2)`;
+
 interface HealthCheckDefinition<Subject extends HealthSubject> {
   /** The name in reports, `--json`, `accept_warnings` and the manual. It never changes. */
   readonly name: string;
   readonly subject: Subject;
+  readonly modes: StorageModes;
   /** The code of its diagnosis, if that is not `D_HEALTH`. */
   readonly code?: `D_${string}`;
   /** The state of a healthy cluster, as a phrase after "expected". */

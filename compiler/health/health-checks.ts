@@ -16,7 +16,9 @@ import type {
 } from './health-check.ts';
 import { acceptedLoadNames, acceptedViewNames, STOPPED_LOAD, STOPPED_VIEW } from './load-check.ts';
 import { MOUNT_CHECKS } from './mount-checks.ts';
+import { OBJECT_STORAGE_CHECKS } from './object-storage-checks.ts';
 import { RECOVERY_CHECKS } from './recovery-checks.ts';
+import { holdsFor } from './storage-modes.ts';
 
 /** Every trouble of a running cluster that this program knows, in the order of the manual. */
 export const HEALTH_CHECKS: readonly HealthCheck[] = [
@@ -26,6 +28,7 @@ export const HEALTH_CHECKS: readonly HealthCheck[] = [
   ...CRASH_CHECKS,
   ...MOUNT_CHECKS,
   ...CLUSTER_CHECKS,
+  ...OBJECT_STORAGE_CHECKS,
   STOPPED_LOAD,
   STOPPED_VIEW,
   ...NODE_DOWN_CHECKS,
@@ -42,9 +45,17 @@ export interface JudgedCheck extends Trouble {
   readonly check: HealthCheck;
 }
 
-/** Runs all checks of this subject, and returns those that find something. */
-export const judgeHealth = <S extends HealthSubject>(subject: S, facts: FactsBySubject[S]): JudgedCheck[] =>
+/**
+ * Runs all checks of this subject, and returns those that find something.
+ * @param cluster decides which checks hold; by default one with BEs
+ */
+export const judgeHealth = <S extends HealthSubject>(
+  subject: S,
+  facts: FactsBySubject[S],
+  cluster: Parameters<typeof holdsFor>[1] = {},
+): JudgedCheck[] =>
   checksOf(subject).flatMap(check => {
+    if (!holdsFor(check.modes, cluster)) return [];
     // The check has this subject, so it takes these facts.
     const judge = check.judge as ((own: FactsBySubject[S]) => Trouble | null) | undefined;
     const trouble = judge?.(facts) ?? null;

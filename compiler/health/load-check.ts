@@ -32,6 +32,7 @@ const adviceFor = ({ name, state }: StoppedLoad): Advice =>
 export const STOPPED_LOAD: HealthCheck<'load'> = {
   name: NAME,
   subject: 'load',
+  modes: 'both',
   healthyStateText: 'routine loads that run',
   warnsWhen: `when a routine load is paused, was cancelled within about a day, or fails or lags while its newest loaded message is over ${STALLED_LOAD_MINUTES} minutes old`,
   whyItMatters: 'Messages that expire meanwhile are lost.',
@@ -62,6 +63,7 @@ export const STOPPED_LOAD: HealthCheck<'load'> = {
 export const STOPPED_VIEW: HealthCheck<'view'> = {
   name: VIEW_CHECK_NAME,
   subject: 'view',
+  modes: 'both',
   healthyStateText: 'materialized views that refresh',
   warnsWhen: 'when a view is inactive, or its last refresh failed',
   whyItMatters: 'Its rows are outdated.',

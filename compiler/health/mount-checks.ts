@@ -5,6 +5,7 @@ import { command, manualWay, way } from './way-out.ts';
 const MISSING_MOUNT: HealthCheck<'machine'> = {
   name: 'missing-mount',
   subject: 'machine',
+  modes: 'both',
   healthyStateText: 'every disk and file that its containers mount',
   warnsWhen: 'when `/etc/fstab` lists a disk for a cache, logs or spilled rows that is not mounted',
   failsWhen: 'when a node runs, and its data disk is not mounted or a file of `fe_files` or `be_files` is gone',
@@ -24,6 +25,7 @@ const MISSING_MOUNT: HealthCheck<'machine'> = {
 const CHANGED_FILE: HealthCheck<'machine'> = {
   name: 'changed-file',
   subject: 'machine',
+  modes: 'both',
   healthyStateText: 'the mounted files with which its nodes have started',
   warnsWhen: 'when a file of `fe_files` or `be_files` has changed on the machine since its node started',
   whyItMatters: 'The node may still use the old content, such as a certificate that is about to expire.',

@@ -12,6 +12,7 @@ export const callsItselfLeader = (metrics: readonly MetricSample[]): boolean =>
 const TWO_LEADERS: HealthCheck<'fe'> = {
   name: 'two-leaders',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'one leader',
   failsWhen: 'when more than one FE calls itself the leader',
   whyItMatters: 'Both acknowledge writes, and the BEs keep only some of them.',
@@ -32,6 +33,7 @@ const RECOVERY_SETTINGS = ['bdbje_reset_election_group', 'metadata_enable_recove
 const RECOVERY_SETTING: HealthCheck<'fe'> = {
   name: 'recovery-setting',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'no setting of a recovery',
   failsWhen: 'when an FE runs with `bdbje_reset_election_group` or `metadata_enable_recovery_mode`',
   whyItMatters:
@@ -48,6 +50,7 @@ const RECOVERY_SETTING: HealthCheck<'fe'> = {
 const NO_AUTHENTICATION: HealthCheck<'fe'> = {
   name: 'no-authentication',
   subject: 'fe',
+  modes: 'both',
   healthyStateText: 'a check of passwords',
   warnsWhen: 'when an FE runs with `enable_auth_check = false`',
   whyItMatters: 'Everybody who reaches it can log in as root.',

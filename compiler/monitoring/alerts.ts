@@ -3,6 +3,7 @@ import { npmCommand, withNpmCommands } from '../diagnostics/command-text.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import type { AlertRule } from '../health/health-check.ts';
 import { HEALTH_CHECKS, healthSettingValue, LEADER_SETTING_NAMES } from '../health/health-checks.ts';
+import { holdsFor } from '../health/storage-modes.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { seriesSelector } from './prometheus.ts';
 
@@ -79,13 +80,19 @@ interface AdvisedAlertRule extends AlertRule {
 }
 
 /** Returns the alerts of the health checks, without those whose warning cluster.yaml accepts. */
-export function healthAlertRules({ name: cluster, hosts, accept_warnings }: AlertedCluster): AdvisedAlertRule[] {
+export function healthAlertRules({
+  name: cluster,
+  hosts,
+  accept_warnings,
+  shared_data,
+}: AlertedCluster): AdvisedAlertRule[] {
   const confs = {
     fe: hosts.flatMap(({ fe }) => (fe === null ? [] : [fe.conf])),
     be: hosts.flatMap(({ be }) => be.map(one => one.conf)),
   };
   return HEALTH_CHECKS.flatMap(check => {
-    if (check.alert === undefined || accept_warnings.includes(check.name)) return [];
+    if (check.alert === undefined || accept_warnings.includes(check.name) || !holdsFor(check.modes, { shared_data }))
+      return [];
     const own = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
     const rule = check.alert({
       metricSelector: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
@@ -103,7 +110,7 @@ export function healthAlertRules({ name: cluster, hosts, accept_warnings }: Aler
 
 const NO_CONF: Readonly<Record<string, string>> = {};
 
-type AlertedCluster = Pick<Cluster, 'name' | 'hosts' | 'accept_warnings'>;
+type AlertedCluster = Pick<Cluster, 'name' | 'hosts' | 'accept_warnings' | 'shared_data'>;
 
 /**
  * Returns the alert rules about backups. One of them fires if no backup is reported at all.

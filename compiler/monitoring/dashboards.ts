@@ -1,4 +1,5 @@
 import { backupOverdueSeconds } from '../contract/cluster-json.ts';
+import { COMPACTION_SCORE } from '../health/object-storage-checks.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { BACKUP_TIME_METRICS, RULES_LOADED_METRIC } from './alerts.ts';
 import {
@@ -11,8 +12,13 @@ import {
 } from './grafana.ts';
 import { seriesSelector } from './prometheus.ts';
 
+/** Has no value without a leader, because the other FEs report 0. */
+const compactionScore = (cluster: string): string =>
+  `max by (cluster) (${seriesSelector(COMPACTION_SCORE, { cluster })}) and on (cluster) ${seriesSelector('node_info', { cluster, type: 'is_master' })}`;
+
 /** Returns monitoring/overview.json, the dashboard that says whether the cluster is well, and if not, what is wrong. */
-export function overviewDashboard({ name, backup }: Cluster): string {
+export function overviewDashboard({ name, backup, shared_data }: Cluster): string {
+  const nodes = shared_data === null ? 'BEs' : 'Compute nodes';
   const of = (metric: string, labels: Readonly<Record<string, string>> = {}): string =>
     seriesSelector(metric, { cluster: name, ...labels });
   const down = (labels: Readonly<Record<string, string>>): string =>
@@ -31,6 +37,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
   const diskUsed = `max by (host, service) (1 - ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')})`;
   const uids = dashboardUids(name);
   return renderDashboard({
+    cluster: { shared_data },
     uid: uids.overview,
     title: `StarRocks ${name}: is it well?`,
 
@@ -41,8 +48,8 @@ export function overviewDashboard({ name, backup }: Cluster): string {
         panels: [
           statPanel({
             title: 'Is it well?',
-            description:
-              'No: somebody must act now. Nearly: there are only warnings, to look at today. Unknown: Prometheus has no targets, or has not loaded alerts.yml.',
+            modes: 'both',
+            description: `No: somebody must act now. Nearly: there are only warnings, to look at today. Unknown: Prometheus has no targets, or has not loaded alerts.yml.${shared_data === null ? '' : ' Prometheus does not see the bucket: status and drift ask it.'}`,
             query: {
               expr: `max by (cluster) (2 * ${firing({ severity: 'critical' })} or ${firing()}) or 0 * ${of(RULES_LOADED_METRIC)}`,
             },
@@ -54,6 +61,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
           }),
           statPanel({
             title: 'Leader',
+            modes: 'both',
             description: 'The FE that leads the cluster.',
             query: {
               expr: `${leader} or on () label_replace(vector(0), "host", "none seen", "", "")`,
@@ -64,25 +72,32 @@ export function overviewDashboard({ name, backup }: Cluster): string {
           }),
           statPanel({
             title: 'FEs down',
+            modes: 'both',
             description: 'FEs that do not answer Prometheus.',
             query: { expr: down({ service: 'starrocks-fe' }) },
             thresholds: { red: 1 },
           }),
           statPanel({
-            title: 'BEs down',
-            description: 'BEs that do not answer Prometheus.',
+            title: `${nodes} down`,
+            modes: 'both',
+            description: `${nodes} that do not answer Prometheus.`,
             query: { expr: down({ role: 'be' }) },
             thresholds: { red: 1 },
           }),
           statPanel({
             title: 'Fullest disk',
-            description: 'StarRocks loads nothing more into a disk that is 95 % full.',
+            modes: 'both',
+            description:
+              shared_data === null
+                ? 'StarRocks loads nothing more into a disk that is 95 % full.'
+                : 'These disks hold only caches. The bucket is not measured.',
             query: { expr: `max(${diskUsed})` },
             thresholds: { yellow: 0.9, red: 0.95 },
             unit: 'percentunit',
           }),
           statPanel({
             title: 'Tablet repairs',
+            modes: 'shared-nothing',
             description:
               "Repairs that the leader has queued or runs, from release 3.5.6 on. It queues none that no BE can take: SHOW PROC '/statistic' counts all unhealthy tablets.",
             query: {
@@ -93,11 +108,20 @@ export function overviewDashboard({ name, backup }: Cluster): string {
             thresholds: { yellow: 1 },
             noDataLabel: { text: 'not reported', color: 'gray' },
           }),
+          statPanel({
+            title: 'Compaction score',
+            modes: 'shared-data',
+            description:
+              'The highest score of any partition. By default, loads slow down above 100, and fail above 2,000.',
+            query: { expr: compactionScore(name) },
+            thresholds: { yellow: 100, red: 2000 },
+          }),
           ...(backup === null
             ? []
             : [
                 statPanel({
                   title: 'Last backup',
+                  modes: 'both',
                   description: `How old it is. cluster.yaml wants one every ${backup.every}.`,
                   query: { expr: `time() - ${of(BACKUP_TIME_METRICS.last)}` },
                   thresholds: { yellow: backupOverdueSeconds(backup.every) },
@@ -112,6 +136,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
         panels: [
           labelTablePanel({
             title: 'What is wrong',
+            modes: 'both',
             description: 'Alerts that fire now. What to do next is in the description of each alert, in Prometheus.',
             query: { expr: wrong },
             columns: {
@@ -125,6 +150,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
           }),
           upDownTimelinePanel({
             title: 'Nodes that were down',
+            modes: 'both',
             description:
               'The ten FEs and BEs that did not answer Prometheus for the longest time. Those that always answered are left out.',
             query: {
@@ -139,18 +165,21 @@ export function overviewDashboard({ name, backup }: Cluster): string {
         panels: [
           timeSeriesPanel({
             title: 'Queries',
+            modes: 'both',
             description: 'Queries per second on each FE.',
             queries: [{ expr: `rate(${of('starrocks_fe_query_total')}[$__rate_interval])`, legend: '{{host}}' }],
             unit: 'reqps',
           }),
           timeSeriesPanel({
             title: 'Failed queries',
+            modes: 'both',
             description: 'Queries per second that ended with an error.',
             queries: [{ expr: `rate(${of('starrocks_fe_query_err')}[$__rate_interval])`, legend: '{{host}}' }],
             unit: 'reqps',
           }),
           timeSeriesPanel({
             title: 'Slow queries',
+            modes: 'both',
             description: 'One query in a hundred takes longer than this.',
             queries: [{ expr: of('starrocks_fe_query_latency_ms', { quantile: '0.99' }), legend: '{{host}}' }],
             unit: 'ms',
@@ -162,6 +191,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
         panels: [
           timeSeriesPanel({
             title: 'Loads',
+            modes: 'both',
             description: 'Transactions per second that became visible, and that failed.',
             queries: [
               { expr: `sum(rate(${of('starrocks_fe_txn_success')}[$__rate_interval]))`, legend: 'loaded' },
@@ -172,7 +202,9 @@ export function overviewDashboard({ name, backup }: Cluster): string {
           }),
           timeSeriesPanel({
             title: 'Fullest disks',
-            description: 'The fullest disk of each BE, for the five fullest BEs. The data cache may take up to 90 %.',
+            modes: 'both',
+            description:
+              'The fullest disk of each node, for the five fullest nodes. The data cache may take up to 90 %.',
             queries: [
               {
                 expr: `${diskUsed} and topk(5, last_over_time(${diskUsed}[$__range:1m] @ end()))`,
@@ -184,6 +216,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
           }),
           timeSeriesPanel({
             title: 'Routine loads',
+            modes: 'both',
             description: 'A paused routine load loads nothing until somebody resumes it.',
             queries: [
               {
@@ -204,7 +237,8 @@ export function overviewDashboard({ name, backup }: Cluster): string {
 const OF_CHOSEN_HOSTS = String.raw`backend=~"\\[?($host)\\]?:.+"`;
 
 /** Returns monitoring/nodes.json, the dashboard that shows what each FE and BE is busy with. */
-export function nodesDashboard({ name }: Cluster): string {
+export function nodesDashboard({ name, shared_data }: Cluster): string {
+  const node = shared_data === null ? 'BE' : 'Compute node';
   // Grafana fills in the chosen hosts as a regular expression.
   const of = (metric: string, labels: Readonly<Record<string, string>> = {}): string =>
     seriesSelector(metric, { cluster: name, ...labels }, ['host=~"$host"']);
@@ -213,6 +247,7 @@ export function nodesDashboard({ name }: Cluster): string {
   const perSecond = (selector: string): string => `rate(${selector}[$__rate_interval])`;
   const uids = dashboardUids(name);
   return renderDashboard({
+    cluster: { shared_data },
     uid: uids.nodes,
     title: `StarRocks ${name}: nodes`,
 
@@ -224,6 +259,7 @@ export function nodesDashboard({ name }: Cluster): string {
         panels: [
           timeSeriesPanel({
             title: 'FE: heap',
+            modes: 'both',
             description: 'Used part of the JVM heap. Near 100 %, raise resources.fe_heap in cluster.yaml.',
             queries: [
               {
@@ -236,12 +272,14 @@ export function nodesDashboard({ name }: Cluster): string {
           }),
           timeSeriesPanel({
             title: 'FE: connections',
+            modes: 'both',
             description: 'Clients that are connected to each FE.',
             queries: [{ expr: of('starrocks_fe_connection_total'), legend: '{{host}}' }],
             unit: 'none',
           }),
           timeSeriesPanel({
             title: 'FE: metadata behind the leader',
+            modes: 'both',
             description: 'Journal entries that the FE has not received yet.',
             queries: [
               {
@@ -257,7 +295,8 @@ export function nodesDashboard({ name }: Cluster): string {
         heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
-            title: 'BE: CPU of the machine',
+            title: `${node}: CPU of the machine`,
+            modes: 'both',
             description: 'Busy part of all cores.',
             queries: [
               {
@@ -270,8 +309,9 @@ export function nodesDashboard({ name }: Cluster): string {
             max: 1,
           }),
           timeSeriesPanel({
-            title: 'BE: memory',
-            description: 'Memory of the BE, as it counts it against its mem_limit.',
+            title: `${node}: memory`,
+            modes: 'both',
+            description: 'Memory of the node, as it counts it against its mem_limit.',
             queries: [{ expr: of('starrocks_be_process_mem_bytes'), legend: be }],
             legend: 'ranking',
             unit: 'bytes',
@@ -282,7 +322,8 @@ export function nodesDashboard({ name }: Cluster): string {
         heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
-            title: 'BE: busiest disk',
+            title: `${node}: busiest disk`,
+            modes: 'both',
             description: 'Part of the time in which the busiest disk of the machine was busy.',
             queries: [{ expr: of('starrocks_be_max_disk_io_util_percent'), legend: be }],
             legend: 'ranking',
@@ -290,7 +331,8 @@ export function nodesDashboard({ name }: Cluster): string {
             max: 100,
           }),
           timeSeriesPanel({
-            title: 'BE: data read by queries',
+            title: `${node}: data read by queries`,
+            modes: 'both',
             description: 'Bytes per second.',
             queries: [{ expr: perSecond(of('starrocks_be_query_scan_bytes')), legend: be }],
             legend: 'ranking',
@@ -302,14 +344,23 @@ export function nodesDashboard({ name }: Cluster): string {
         heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
-            title: 'BE: data loaded',
+            title: `${node}: data loaded`,
+            modes: 'both',
             description: 'Bytes per second.',
             queries: [{ expr: perSecond(of('starrocks_be_load_bytes')), legend: be }],
             legend: 'ranking',
             unit: 'Bps',
           }),
           timeSeriesPanel({
+            title: 'Compaction score',
+            modes: 'shared-data',
+            description: 'The highest score of any partition. It rises while loads outrun compaction.',
+            queries: [{ expr: compactionScore(name), legend: 'score' }],
+            unit: 'none',
+          }),
+          timeSeriesPanel({
             title: 'BE: tablets',
+            modes: 'shared-nothing',
             description: 'The number falls while a BE drains. Each BE has its heartbeat_service_port here.',
             queries: [
               {

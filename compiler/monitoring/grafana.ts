@@ -2,6 +2,7 @@
 
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import { sha256 } from '../emit/sha256.ts';
+import { holdsFor, type StorageModes } from '../health/storage-modes.ts';
 
 export interface PanelQuery {
   readonly expr: string;
@@ -11,6 +12,7 @@ export interface PanelQuery {
 
 interface Panel {
   readonly type: 'stat' | 'timeseries' | 'table' | 'state-timeline';
+  readonly modes: StorageModes;
   readonly title: string;
   /** Shown when the mouse is over the title. */
   readonly description: string;
@@ -23,6 +25,7 @@ interface Panel {
 }
 
 interface PanelTexts {
+  readonly modes: StorageModes;
   readonly title: string;
   readonly description: string;
 }
@@ -81,6 +84,7 @@ export function statPanel(
   ];
   return {
     type: 'stat',
+    modes: of.modes,
     title,
     description,
     queries: [query],
@@ -132,6 +136,7 @@ export const timeSeriesPanel = (
   },
 ): Panel => ({
   type: 'timeseries',
+  modes: of.modes,
   title: of.title,
   description: of.description,
   queries: of.queries,
@@ -183,6 +188,7 @@ export const labelTablePanel = (
   },
 ): Panel => ({
   type: 'table',
+  modes: of.modes,
   title: of.title,
   description: of.description,
   queries: [of.query],
@@ -218,6 +224,7 @@ function columnOverride({ title, widthPixels, colorsByValue = {} }: Column): obj
  */
 export const upDownTimelinePanel = (of: PanelTexts & { readonly query: PanelQuery }): Panel => ({
   type: 'state-timeline',
+  modes: of.modes,
   title: of.title,
   description: of.description,
   queries: [of.query],
@@ -245,6 +252,8 @@ export interface DashboardRow {
 }
 
 interface Dashboard {
+  /** Decides which panels are shown. */
+  readonly cluster: Parameters<typeof holdsFor>[1];
   /** Identifies the dashboard in its URL: at most 40 letters, digits and hyphens. */
   readonly uid: string;
   readonly title: string;
@@ -261,7 +270,7 @@ const SOURCE = { type: 'prometheus', uid: '${source}' };
 const COLUMNS = 24;
 
 /** Returns a dashboard as JSON that Grafana imports or provisions. It takes its data from any Prometheus there. */
-export function renderDashboard({ uid, title, rows, dropDown, link }: Dashboard): string {
+export function renderDashboard({ cluster, uid, title, rows, dropDown, link }: Dashboard): string {
   const value = {
     uid,
     title,
@@ -275,7 +284,9 @@ export function renderDashboard({ uid, title, rows, dropDown, link }: Dashboard)
     links: [linkTo(link)],
     annotations: { list: [] },
     templating: { list: [SOURCE_CHOICE, ...(dropDown === undefined ? [] : [labelChoice(dropDown)])] },
-    panels: layOutPanels(rows),
+    panels: layOutPanels(
+      rows.map(row => ({ ...row, panels: row.panels.filter(({ modes }) => holdsFor(modes, cluster)) })),
+    ),
   };
   return `${JSON.stringify(value, null, 2)}\n`;
 }
@@ -322,7 +333,7 @@ function layOutPanels(rows: readonly DashboardRow[]): object[] {
   return panels;
 }
 
-function panelJson({ queries, instant, ...panel }: Panel, id: number, gridPos: object): object {
+function panelJson({ queries, instant, modes: _modes, ...panel }: Panel, id: number, gridPos: object): object {
   const format = panel.type === 'table' ? 'table' : 'time_series';
   const targets = queries.map(({ expr, legend }, index) => ({
     refId: String.fromCharCode('A'.charCodeAt(0) + index),

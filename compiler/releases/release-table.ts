@@ -103,6 +103,8 @@ export const FIRST_RELEASE_BY_FEATURE = {
    * FEs write the image of their metadata only to `image/v2`, and no longer also to `image` (GlobalStateMgr.saveImage).
    */
   imageInV2Only: '3.5.0',
+  /** A cluster on object storage can write snapshots of itself. */
+  clusterSnapshots: '3.4.2',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */
   timesInUtc8: '4.1.0',
   /** A routine load can start at given offsets, and still find new partitions (`property.kafka_partition_discovery`). */

@@ -1,6 +1,7 @@
 import { type BackupSettings, SYSTEM_DATABASES } from '../contract/cluster-json.ts';
 import { declaredScheme, isAwsEndpoint } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '../releases/release-table.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import {
@@ -11,6 +12,7 @@ import {
   hasS3Keys,
   NO_REGION_OR_ENDPOINT,
 } from './bucket.ts';
+import { checkVolumeProperties } from './storage-volume.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 export function backupSettingsOf({ backup }: UnvalidatedCluster): BackupSettings | null {
@@ -53,10 +55,17 @@ export function checkBackupDatabases({ backup }: UnvalidatedCluster): ClusterYam
   });
 }
 
-export function checkBackupSettings({ backup }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkBackupSettings({ backup, shared_data, starrocks }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (backup?.location === undefined) return [];
   const { at, value } = backup.location;
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [{ code: 'E_BACKUP', at, message, hint }];
+  const release = starrocks.version?.value;
+  const { clusterSnapshots } = FIRST_RELEASE_BY_FEATURE;
+  if (shared_data !== undefined && release !== undefined && !isAtLeast(release, clusterSnapshots))
+    return refuse(
+      `With \`shared_data\`, a backup is a cluster snapshot, which StarRocks has only from ${clusterSnapshots} on.`,
+      'Delete `backup` until you have upgraded.',
+    );
   if (!value.startsWith('s3://'))
     return refuse(
       'Backups go only into an S3 bucket, and not into a folder or another storage.',
@@ -78,6 +87,7 @@ export function checkBackupSettings({ backup }: UnvalidatedCluster): ClusterYaml
   return [
     // The hint of `checkScheme` quotes the endpoint, so it must be well-formed and hold no login.
     ...(malformed.length > 0 ? malformed : checkScheme(backup.properties)),
+    ...(shared_data === undefined ? [] : checkVolumeProperties(backup, 'E_BACKUP')),
     ...(hasRegionOrEndpoint(backup) ? [] : refuse(...NO_REGION_OR_ENDPOINT)),
     ...(hasS3Keys(secrets)
       ? []

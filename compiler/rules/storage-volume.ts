@@ -23,6 +23,7 @@ export const checkStorageVolume = (shared: BucketLines, version: string | undefi
   ...checkLocation(shared, version),
   ...checkFolders(shared),
   ...checkEnabled(shared),
+  ...checkVolumeProperties(shared, 'E_SHARED_DATA'),
   ...checkBucketSettings(shared, 'A storage volume'),
   ...unknownProperties(shared, version),
 ];
@@ -96,3 +97,35 @@ const checkEnabled = ({ properties }: BucketLines): ClusterYamlFinding[] =>
     const message = 'A cluster cannot use a storage volume that is not enabled.';
     return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
   });
+
+/**
+ * Refuses properties that a storage volume forgets (AwsCloudCredential.toFileStoreInfo), or that an FE refuses only after
+ * the bootstrap. With `shared_data`, `backup` becomes a volume too.
+ */
+export function checkVolumeProperties(bucket: BucketLines, code: 'E_SHARED_DATA' | 'E_BACKUP'): ClusterYamlFinding[] {
+  const values = confLinesAsRecord(bucket.properties);
+  const isOn = (name: string): boolean => normalizeValueOfKind('truth', values[name] ?? 'false') === 'true';
+  const usesKeys = hasS3Keys(bucket) && !Object.keys(values).some(name => name.startsWith('aws.s3.use_') && isOn(name));
+  const hasFolder = /^s3:\/\/[^/]+\/+[^/]/.test(bucket.location?.value ?? '');
+
+  return [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): ClusterYamlFinding[] => {
+    const refuse = (message: string, hint: string): ClusterYamlFinding[] => [{ code, at: key, message, hint }];
+    if (values[name] === '') return [];
+    if (name === 'aws.s3.session_token' && usesKeys)
+      return refuse(
+        `A storage volume does not keep \`${name}\`, so the nodes would get only the keys.`,
+        'Delete it, and use keys that need no token.',
+      );
+    if (name === 'aws.s3.iam_role_arn' && usesKeys)
+      return refuse(
+        `A storage volume does not keep \`${name}\` beside keys, so the nodes would not assume the role.`,
+        'Delete it, or let the machines assume the role with `aws.s3.use_instance_profile: true`.',
+      );
+    if (name === 'aws.s3.enable_partitioned_prefix' && isOn(name) && hasFolder)
+      return refuse(
+        `An FE refuses \`${name}\` for a location with a folder.`,
+        'Delete it, or name only the bucket under `location`.',
+      );
+    return [];
+  });
+}

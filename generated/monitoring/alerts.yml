@@ -93,20 +93,22 @@ groups:
           summary: "A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most 1000 versions."
           description: "Find the table: `SELECT TABLE_SCHEMA, TABLE_NAME, MAX(NUM_ROWSET) FROM information_schema.be_tablets JOIN information_schema.tables_config USING (TABLE_ID) GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 5`. Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy."
 
-      # A deploy or a reboot stays below this limit. A restart between two scrapes is not counted.
+      # A deploy or a reboot stays below this limit. A restart between two scrapes is not counted, nor is a timeout.
       - alert: StarRocksFeCrashes
         expr: |-
-          resets(up{cluster="analytics", service="starrocks-fe", maintenance=""}[30m]) >= 3
+          resets((up{cluster="analytics", service="starrocks-fe", maintenance=""}
+            unless (up{cluster="analytics", service="starrocks-fe"} == 0 and scrape_duration_seconds{cluster="analytics", service="starrocks-fe"} > 2))[30m:15s]) >= 3
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes."
           description: "Run `npm run repair -- diagnose` for the last lines before the exit. When the cause is fixed, `npm run repair -- restart` resets the count."
 
-      # A deploy or a reboot stays below this limit. A restart between two scrapes is not counted.
+      # A deploy or a reboot stays below this limit. A restart between two scrapes is not counted, nor is a timeout.
       - alert: StarRocksBeCrashes
         expr: |-
-          resets(up{cluster="analytics", role="be", maintenance=""}[30m]) >= 3
+          resets((up{cluster="analytics", role="be", maintenance=""}
+            unless (up{cluster="analytics", role="be"} == 0 and scrape_duration_seconds{cluster="analytics", role="be"} > 2))[30m:15s]) >= 3
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -124,10 +126,14 @@ groups:
           summary: "{{ $value }} routine loads of {{ $labels.cluster }} are paused or cancelled, and load nothing."
           description: "Fix the reason that `information_schema.routine_load_jobs` shows. Then run `RESUME ROUTINE LOAD`, or create a cancelled job again."
 
+      # An FE whose metrics time out may still lead. It does if the journal of another FE grows.
+      # If all FEs time out, only StarRocksFeDown fires.
       - alert: StarRocksNoLeader
         expr: |-
-          count by (cluster) (up{cluster="analytics", service="starrocks-fe"})
+          count by (cluster) (up{cluster="analytics", service="starrocks-fe"} unless (up{cluster="analytics", service="starrocks-fe"} == 0 and scrape_duration_seconds{cluster="analytics", service="starrocks-fe"} > 2))
             unless on (cluster) node_info{cluster="analytics", type="is_master"}
+            unless on (cluster) (starrocks_fe_max_journal_id{cluster="analytics"} > starrocks_fe_max_journal_id{cluster="analytics"} offset 1m
+              and on (cluster) (up{cluster="analytics", service="starrocks-fe"} == 0 and scrape_duration_seconds{cluster="analytics", service="starrocks-fe"} > 2))
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -151,7 +157,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has not answered for 5 minutes."
-          description: "Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts a BE that is stopped."
+          description: "Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts a node that is stopped."
 
       - alert: StarRocksBeWithoutHeartbeat
         expr: |-

@@ -12,6 +12,7 @@ function description(check: HealthCheck): string {
   const sentences = [
     `${[warns && `Warns ${warns}`, fails && `${warns ? 'fails' : 'Fails'} ${fails}`].filter(Boolean).join(', and ')}.`,
     whyItMatters,
+    { both: '', 'shared-data': 'Only with `shared_data`.', 'shared-nothing': 'Not with `shared_data`.' }[check.modes],
     frontendLoses && `An FE that fails this check ${costs[frontendLoses]}.`,
     alert && `Alert: \`${alert}\`.`,
   ];

@@ -185,7 +185,9 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
 
   it('has fired every alert rule in the tests of this suite', () => {
     expect(
-      healthAlertRules({ name: 'sandbox', hosts: [], accept_warnings: [] }).filter(({ name }) => !caused.has(name)),
+      healthAlertRules({ name: 'sandbox', hosts: [], accept_warnings: [], shared_data: null }).filter(
+        ({ name }) => !caused.has(name),
+      ),
     ).toEqual([]);
   });
 });

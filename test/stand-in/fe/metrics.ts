@@ -35,6 +35,7 @@ export function feMetrics(fe: FrontendProcess): () => string {
     const own = {
       ...known(state, isLeader),
       starrocks_fe_max_journal_id: position.index,
+      starrocks_fe_max_tablet_compaction_score: 0,
       starrocks_fe_edit_log_read: read,
       starrocks_fe_connection_total: connections.size,
       starrocks_fe_unfinished_backup_job: (state?.backups ?? []).filter(one => one.counts_at === processOf(fe)).length,

@@ -407,6 +407,8 @@ describe.skipIf(!there)('promtool', () => {
 
 it('every alert rule has a promtool test case', () => {
   const tried = new Set(cases.flatMap(({ alert }) => alert ?? []));
-  const names = healthAlertRules({ name: 'analytics', hosts: [], accept_warnings: [] }).map(({ name }) => name);
+  const names = healthAlertRules({ name: 'analytics', hosts: [], accept_warnings: [], shared_data: null }).map(
+    ({ name }) => name,
+  );
   expect(names.filter(name => !tried.has(name))).toEqual([]);
 });

@@ -88,12 +88,14 @@ export function machineTable(
     ]),
   );
   const rows = [...groups.values()].map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
-  const all = [HEADER, ...rows.map(({ cells }) => cells)];
+  const kinds = new Set(machines.flatMap(nodeCounts).map(({ kind }) => kind));
+  const header = kinds.has('CN') && !kinds.has('BE') ? HEADER.with(HEADER.indexOf('BE'), 'CN') : HEADER;
+  const all = [header, ...rows.map(({ cells }) => cells)];
   const widths = HEADER.slice(0, -1).map((_, at) => Math.max(...all.map(cells => textWidth(cells[at] ?? ''))) + 2);
   const offset = widths.reduce((sum, one) => sum + one, 0);
   const line = (cells: readonly string[]) => widths.map((one, at) => padToWidth(cells[at] ?? '', one)).join('');
   return [
-    `${line(HEADER)}${HEADER.at(-1)}`,
+    `${line(header)}${HEADER.at(-1)}`,
     ...rows.flatMap(({ cells, loss }) => {
       const [first = '', ...rest] = wrapText(cells.at(-1) ?? '', offset);
       const style = EFFECT_STYLES[loss.severity];

@@ -3,7 +3,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import { expectedSeconds } from '../planner/plan/timeline.ts';
-import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
+import { isProxyOrMonitoringService, nodeNounOf } from '../planner/world/placement.ts';
 import { type Step, type StepAction, stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
 import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type PageSection } from './markdown.ts';
@@ -113,10 +113,10 @@ const secondsOfWave = ({ steps }: WaveReport): number => Math.max(...steps.map(s
 const phaseKey = ({ title, steps }: WaveReport): string =>
   JSON.stringify([title, [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort()]);
 
-function kindOf(service: string | null): 'FE' | 'BE' | 'tool' | 'machine' {
+function kindOf(service: string | null): ReturnType<typeof nodeNounOf> | 'tool' | 'machine' {
   if (service === null) return 'machine';
   if (isProxyOrMonitoringService(service)) return 'tool';
-  return service === 'starrocks-fe' ? 'FE' : 'BE';
+  return nodeNounOf(service);
 }
 
 function phaseOf({ waves, stepsBefore, stepsAfter, startsAfterReboot, supportingStepSeconds }: WaveGroup): PlanPhase {

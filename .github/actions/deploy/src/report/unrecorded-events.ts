@@ -2,6 +2,7 @@
  * Finds what has happened to a cluster without a run. An event counts as a run's work if it falls between the start and
  * the end of a run that can cause it. Before the oldest record that cannot be told, so older events are left out.
  */
+
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
 import { groupBy } from '../base/group-by.ts';
@@ -9,6 +10,7 @@ import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts'
 import type { ConfTexts } from '../planner/world/conf-sources.ts';
 import { changesByHand } from '../planner/world/hand-edits.ts';
 import { containerStatePhrase } from '../planner/world/observed-machine.ts';
+import { nodeNounOf } from '../planner/world/placement.ts';
 import { groupDrift } from '../planner/world/setting-drift.ts';
 import { BOOT_MS } from '../remote/machine/exits.ts';
 import type { LoggedChange, MachineTraces } from '../remote/machine/traces.ts';
@@ -182,8 +184,8 @@ function settingChanges(facts: HistoryFacts): Sighting[] {
   const byNode = groupBy(logged, ({ kind, host, name }) => `${kind} ${host} ${name}`);
   const drifts = groupDrift(facts.view, ({ is_hand_edit, may_be_default }) => !is_hand_edit && !may_be_default).flatMap(
     ({ nodes, name, expected_value, running_value }) =>
-      nodes.map(({ host: { address }, service: { kind } }) => ({
-        text: `${name} ${expected_value} → ${running_value}, set by SQL or HTTP in the ${kind.toUpperCase()} on HOSTS`,
+      nodes.map(({ host: { address }, service: { kind, name: service } }) => ({
+        text: `${name} ${expected_value} → ${running_value}, set by SQL or HTTP in the ${nodeNounOf(service)} on HOSTS`,
         host: address,
         line: kind === 'fe' ? byNode.get(`config ${address} ${name}`)?.[0] : undefined,
       })),

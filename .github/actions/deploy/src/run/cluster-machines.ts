@@ -232,8 +232,11 @@ export class ClusterMachines implements FleetOperations {
       await this.#confirmCluster();
       return this.#apply(operation.statement, told);
     }
-    if (operation.kind === 'tryVolume')
-      return this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host));
+    if (operation.kind === 'tryVolume') {
+      const rows = this.#lastObserved?.cluster ?? NOT_READ;
+      this.notes.push(...(await this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host), rows)));
+      return;
+    }
     if (operation.kind !== 'writeLoads') return this.#sessions.run(operation, then, told);
     // Any copy of the record is enough, so a machine with a full disk must not keep the others from theirs.
     if ((await nullOnDeployError(this.#sessions.run(operation, 'observe'))) !== null) return;

@@ -111,6 +111,7 @@ export function buildRunReport(
       new Set(cluster.hosts.map(({ address }) => address)),
     ),
     advice: [
+      ...(state.world?.bucket?.untested ? [state.world.bucket.untested] : []),
       ...openRootAdvice(options, state),
       ...state.advice,
       ...adoptedContainerAdvice(options, state.world),

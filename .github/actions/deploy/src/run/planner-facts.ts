@@ -113,7 +113,7 @@ export async function addFactsOfRunningNodes(
   const onlyLooks = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
   const watchesHealth = VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
   const loadKinds = new Set(['routine load' as const, ...loadRecordOf(world).jobs.map(({ kind }) => kind)]);
-  const [running, measured, tables, withLoads, views] = await Promise.all([
+  const [running, measured, tables, withLoads, views, bucket] = await Promise.all([
     hasLeader(world)
       ? machines.liveCluster.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
       : null,
@@ -121,6 +121,7 @@ export async function addFactsOfRunningNodes(
     onlyLooks && world.cluster.known ? machines.liveCluster.replicas.health(world, world.cluster.value) : null,
     machines.withLoads(world, [...loadKinds]),
     watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
+    watchesHealth ? machines.liveCluster.probes.bucketHealth(world, mode === 'diagnose' ? 'write' : 'read') : null,
   ]);
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.
   const rows =
@@ -130,6 +131,7 @@ export async function addFactsOfRunningNodes(
     ...withLoads,
     ...tables,
     ...views,
+    ...bucket,
     cluster: rows,
     ...((running !== null || hasEditedFiles(world)) && {
       setting_drift_by_node: findSettingDrift(cluster, world, texts, running ?? {}),

@@ -17,6 +17,7 @@ import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
 import { maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { isDown, isDownOrDead, isServing } from '../world/node-state.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
+import { nodeNounOf } from '../world/placement.ts';
 import { type Quorum, quorumOf } from '../world/quorum.ts';
 import { tablesBelowDefaultReplicas } from '../world/replica-counts.ts';
 import { replicasToKeepUp, tablesWithAtMostReplicas } from '../world/replica-map.ts';
@@ -199,8 +200,10 @@ function clientEffects(v: ClusterView, operations: readonly Operation[]): string
 /** Returns a sentence for each reason why clients may notice the stop of this BE. */
 function cutOffWrites(v: ClusterView, node: BeNode): string[] {
   if (v.desired.shared_data !== undefined) return [SHARED_DATA_WRITES_WARNING];
+  const noun = nodeNounOf(node.service.name);
   const why = whyCannotBlacklist(v, node);
-  if (why !== null) return [`Writes can fail when a BE stops. The run cannot take it out of service first: ${why}.`];
+  if (why !== null)
+    return [`Writes can fail when a ${noun} stops. The run cannot take it out of service first: ${why}.`];
   if (v.world.blacklists_by_fe === undefined) return [];
   const unread = allFrontends(v).filter(
     fe =>
@@ -208,12 +211,12 @@ function cutOffWrites(v: ClusterView, node: BeNode): string[] {
   );
   return [
     ...unread.map(
-      ({ host }) => `Writes through the FE ${host.address} can fail when a BE stops: this run cannot ask that FE.`,
+      ({ host }) => `Writes through the FE ${host.address} can fail when a ${noun} stops: this run cannot ask that FE.`,
     ),
     ...(runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat)
       ? []
       : [
-          `Before StarRocks ${FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat}, a BE stops before the leader knows: writes can pause or fail then.`,
+          `Before StarRocks ${FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat}, a ${noun} stops before the leader knows: writes can pause or fail then.`,
         ]),
   ];
 }

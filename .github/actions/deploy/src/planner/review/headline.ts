@@ -7,12 +7,12 @@ import { recoveryDangers } from '../rules/recovery-losses.ts';
 import { pendingVersionChange } from '../rules/release-turns.ts';
 import { upgradeWarnings } from '../rules/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
-import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
+import { endpointChangeOf, sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import { type ClusterView, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
 import { secondClusterDangers } from '../world/former-frontends.ts';
 import { hasNewAddress } from '../world/moved-machines.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
-import { isProxy, isProxyOrMonitoringService } from '../world/placement.ts';
+import { countNodesByNoun, isProxy, isProxyOrMonitoringService } from '../world/placement.ts';
 import { groupDrift } from '../world/setting-drift.ts';
 import {
   describeOutages,
@@ -149,6 +149,7 @@ export function rolloutDangers(
     ...recoveryDangers(world, steps),
     ...(steps.some(({ action }) => action === 'found') ? secondClusterDangers(world) : []),
     ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? seriesChange(v) : noWayBack),
+    ...(progress === 'planned' ? objectStorageDangers(v, steps) : []),
     ...lostSettings(v, steps),
     ...replicaDangers(v, steps),
   ];
@@ -169,7 +170,26 @@ function seriesChange(v: ClusterView): string[] {
   const [from, to] = [seriesOf(pendingVersionChange(v)?.fromRelease ?? v.desired.version), seriesOf(v.desired.version)];
   return from === to
     ? []
-    : [`The series changes from ${from} to ${to}: try that on a test cluster first, and back up.`];
+    : [
+        `The series changes from ${from} to ${to}: try that on a test cluster first${v.desired.shared_data === undefined ? ', and back up' : ''}.`,
+      ];
+}
+
+function objectStorageDangers(v: ClusterView, steps: readonly Step[]): string[] {
+  if (v.desired.shared_data === undefined) return [];
+
+  const has = (wanted: StepAction): boolean => steps.some(({ action }) => action === wanted);
+  const from = pendingVersionChange(v)?.fromRelease ?? v.desired.version;
+  const dangers: string[] = [];
+  if (has('upgrade') && seriesOf(from) !== seriesOf(v.desired.version))
+    dangers.push(
+      'The next snapshot replaces the one from before the upgrade. For a way back, stop the cluster, and copy the snapshot and the data first.',
+    );
+  if (has('volume') && endpointChangeOf(v) !== null)
+    dangers.push(
+      'All tables will be read from the new endpoint, and a deploy copies no object. If it is another server, stop the cluster, and copy them first.',
+    );
+  return dangers;
 }
 
 /** Warns of running values that are not in cluster.yaml, because a restart loses them. */
@@ -285,10 +305,8 @@ function hostText(verb: string, steps: readonly Step[], action: StepAction): str
 
 /** Returns `3 FEs and 1 BE`, with nodes that have several steps counted once. */
 function nodesOf(steps: readonly Step[]): string {
-  const nodes = [...new Set(steps.map(({ host, service }) => `${host}/${service}`))];
-  const fe = nodes.filter(node => node.endsWith('/starrocks-fe')).length;
-  const be = nodes.length - fe;
-  return [...(fe > 0 ? [plural(fe, 'FE')] : []), ...(be > 0 ? [plural(be, 'BE')] : [])].join(' and ');
+  const serviceByNode = new Map(steps.map(({ host, service }) => [`${host}/${service}`, service]));
+  return countNodesByNoun([...serviceByNode.values()]);
 }
 
 /** Returns ` on 10.0.0.2` if all steps are about one node; otherwise ''. */

@@ -17,7 +17,7 @@ import { factsOfFormerMachines } from '../world/former-frontends.ts';
 import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/frontends-to-ask.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
-import { asLeavingHost, nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
+import { asLeavingHost, countNodesByNoun, nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
 import type { Step } from '../world/step.ts';
 import { findReachedMachine, IN_MAINTENANCE, nodeKey, type World } from '../world/world.ts';
 import {
@@ -299,12 +299,12 @@ function describeChangesAtNextRestart({ base, head, baseTextsByPath, headTextsBy
       host.files.some(file => file.service === service.name && changed(host.address, file.path)),
   );
   const parts = (['fe', 'be'] as const).flatMap(kind => {
-    const nodes = waiting.filter(({ service }) => service.kind === kind).length;
+    const services = waiting.flatMap(({ service }) => (service.kind === kind ? service.name : []));
     const brings = changes.filter(change => change.kind === kind).map(change => change.benefit);
-    if (nodes === 0 || brings.length === 0) return [];
+    if (services.length === 0 || brings.length === 0) return [];
     // A longer list would push the end of the sentence off the screen.
     const what = brings.length > 2 ? plural(brings.length, 'change') : brings.join(' and ');
-    return [`${plural(nodes, kind.toUpperCase())} ${nodes === 1 ? 'takes' : 'take'} over ${what}`];
+    return [`${countNodesByNoun(services)} ${services.length === 1 ? 'takes' : 'take'} over ${what}`];
   });
   return parts.length === 0 ? '' : `${parts.join(', ')} at ${waiting.length === 1 ? 'its' : 'their'} next restart`;
 }

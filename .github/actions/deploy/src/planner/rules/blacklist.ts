@@ -12,7 +12,7 @@ import {
 } from '../world/cluster-view.ts';
 import { isServing } from '../world/node-state.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
-import { nodeHostAndPort } from '../world/placement.ts';
+import { backendsNounOf, nodeHostAndPort } from '../world/placement.ts';
 import { tablesWithAtMostReplicas } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
@@ -77,6 +77,18 @@ export const prependBlacklistOperations = (v: ClusterView, node: BeNode, stop: S
   operations: [...blacklistOperations(v, node), ...stop.operations],
 });
 
+/** Surrounds the stop of a node that leaves. Its entries go before its row does, because only the row has its id. */
+export function whileBlacklisted(v: ClusterView, node: BeNode, stop: readonly Operation[]): readonly Operation[] {
+  const frontends = node.machine === null ? [] : frontendsThatShouldBlacklist(v, node);
+  if (frontends.length === 0) return stop;
+
+  const removal: Operation = {
+    kind: 'sql',
+    statement: { kind: 'removeFromBlacklist', ...nodeHostAndPort(node), frontends },
+  };
+  return [...blacklistOperations(v, node), ...stop, removal, recordBlacklisting(node, [])];
+}
+
 const AWAIT_LOADS: Operation = { kind: 'sql', statement: { kind: 'awaitLoads' } };
 
 const recordBlacklisting = ({ host, service }: BeNode, frontends: readonly string[]): Operation => ({
@@ -101,7 +113,7 @@ function readmitStep(node: BeNode, frontends: readonly string[], unread: readonl
 }
 
 const readmitWave = (steps: readonly Step[]): PlannerDecision | null =>
-  runStepsDecisionOrNull('take BEs off the blacklist', steps);
+  runStepsDecisionOrNull(`take ${backendsNounOf(steps)} off the blacklist`, steps);
 
 /**
  * Returns the steps that take BEs off the blacklists again after `steps` have put them there; null if there are none.

@@ -22,6 +22,7 @@ import {
   lacksData,
 } from '../world/node-state.ts';
 import { type Operation, sqlOperationForNode } from '../world/operation.ts';
+import { backendsNounOf } from '../world/placement.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { whyMoveKeepsFromRejoining } from './move-data.ts';
 import { nodeNeedsVersionChange, turnOf } from './release-turns.ts';
@@ -203,7 +204,7 @@ export function addBackendsRule(v: ClusterView): PlannerDecision | null {
       (node.row === null || node.container === null),
   );
   return runStepsDecisionOrNull(
-    'add BEs',
+    `add ${backendsNounOf(missing)}`,
     missing.map(node => {
       const start = startOf(v, node);
       const action = start.length === 0 ? 'register' : 'add';

@@ -1,6 +1,7 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
 import {
+  allBackends,
   type BeNode,
   type ClusterNode,
   type ClusterView,
@@ -13,6 +14,7 @@ import {
   needsNewContainerDefinition,
 } from '../world/cluster-view.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
+import { maxComputeNodesDown } from '../world/gates/stopping-backends.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { isCrashLooping, isDown, isDownOrDead, isRunningOrRestarting } from '../world/node-state.ts';
 import {
@@ -27,6 +29,7 @@ import { type Refusal, stopProblem } from '../world/refusal.ts';
 import { statementsToLowerReplicas } from '../world/replica-counts.ts';
 import { qualifiedTableName } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
+import { whileBlacklisted } from './blacklist.ts';
 import { runningLeader } from './leader-first.ts';
 import { backendsStoppedWithoutStorage } from './lost-disks.ts';
 import { whyMoveKeepsFromRejoining } from './move-data.ts';
@@ -278,12 +281,26 @@ export function cancelDrainsRule(v: ClusterView): PlannerDecision | null {
 export const removeBackendsRule = (v: ClusterView): PlannerDecision | null => removeDrained(v, v.leavingBackends);
 
 function removeDrained(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
-  const steps = nodes.filter(registered).flatMap(node => {
-    const gate: SafetyGate = { kind: 'drained', node: node.key };
-    if (whyGateFails(gate, v) !== null) return [];
-    return nodeStep(node, 'remove', 'once it holds no tablets', [...clearBackend(node), dropBackend(node)], [gate]);
-  });
-  return runStepsDecisionOrNull('remove BEs that hold no tablets', steps);
+  const gateOf = (node: BeNode): SafetyGate => ({ kind: 'drained', node: node.key });
+  const removal = (node: BeNode, reason: string, stop: readonly Operation[]) =>
+    nodeStep(node, 'remove', reason, [...stop, dropBackend(node)], [gateOf(node)]);
+
+  const drained = nodes.filter(node => registered(node) && whyGateFails(gateOf(node), v) === null);
+  if (drained.length === 0) return null;
+  const backends = drained.filter(node => !isComputeNode(node));
+  if (backends.length > 0)
+    return runStepsDecisionOrNull(
+      'remove BEs that hold no tablets',
+      backends.map(node => removal(node, 'once it holds no tablets', clearBackend(node))),
+    );
+
+  // A compute node has work until it stops, unlike a drained BE.
+  const members = allBackends(v).filter(node => isComputeNode(node) && node.row !== null);
+  const together = drained.slice(0, maxComputeNodesDown(members.length));
+  return runStepsDecisionOrNull(
+    'remove compute nodes',
+    together.map(node => removal(node, NO_LONGER_DECLARED, whileBlacklisted(v, node, clearBackend(node)))),
+  );
 }
 
 const clearBackend = (node: BeNode): Operation[] =>

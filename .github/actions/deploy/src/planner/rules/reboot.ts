@@ -22,6 +22,7 @@ import {
   lacksData,
 } from '../world/node-state.ts';
 import { withGracefulExit } from '../world/operation.ts';
+import { backendsNounOf } from '../world/placement.ts';
 import { quorumOf } from '../world/quorum.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import { type PlannerDecision, REQUESTED_REASON, type Step } from '../world/step.ts';
@@ -176,7 +177,7 @@ function startRebooted(v: ClusterView, title: string, nodes: readonly ClusterNod
 export const startRebootedFrontendsRule = (v: ClusterView): PlannerDecision | null =>
   startRebooted(v, 'start FEs', allFrontends(v));
 export const startRebootedBackendsRule = (v: ClusterView): PlannerDecision | null =>
-  startRebooted(v, 'start BEs', allBackends(v));
+  startRebooted(v, `start ${backendsNounOf(allBackends(v))}`, allBackends(v));
 
 /** Marks a machine as done only after its nodes are up, so that the run after a killed one still waits for them. */
 export const markRebootsDoneRule = (v: ClusterView): PlannerDecision | null =>

@@ -19,6 +19,7 @@ import {
   mayHaveProcess,
 } from '../world/node-state.ts';
 import type { Operation } from '../world/operation.ts';
+import { backendsNounOf } from '../world/placement.ts';
 import { backendsYetToReport } from '../world/recovery-facts.ts';
 import type { LaggingPartition } from '../world/recovery-types.ts';
 import { qualifiedTableName } from '../world/replica-map.ts';
@@ -180,7 +181,7 @@ function gatherBackends(v: ClusterView): PlannerDecision | null {
     node.row === null || wasStartedByRun(v, node) ? [] : wakeBackend(node),
   );
   const silent = backendsYetToReport(v);
-  const decision = updateBackendAddressesRule(v) ?? runStepsDecisionOrNull('start BEs', steps);
+  const decision = updateBackendAddressesRule(v) ?? runStepsDecisionOrNull(`start ${backendsNounOf(steps)}`, steps);
   if (decision !== null) return decision;
   if (silent[0] === undefined) {
     const [damaged] = backendsWithComparison(v, 'forget-disks');

@@ -40,6 +40,7 @@ import {
   isFrontendWithoutMetadata,
   isRunningOrRestarting,
 } from '../world/node-state.ts';
+import { backendsNounOf, nodeNounOf } from '../world/placement.ts';
 import { quorumOf } from '../world/quorum.ts';
 import { placeOfNode, planProblem, type Refusal } from '../world/refusal.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
@@ -167,13 +168,13 @@ function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonl
       nodes.map(node => stopStep(v, node, reason)),
     );
   const leader = runningLeader(v);
-  if (leader === null) return stop('stop the BEs', backends) ?? stop('stop the FEs', frontends);
+  if (leader === null) return stop(`stop the ${backendsNounOf(backends)}`, backends) ?? stop('stop the FEs', frontends);
   const needed = followersThatLeaderNeeds(v, leader, frontends);
   const spare = frontends.filter(node => node !== leader && !needed.includes(node));
   const last = [...frontends.filter(node => node === leader), ...needed].map(node => stopStep(v, node, reason));
   return (
     (needed.length > 0 ? postponeIfLeaderCannotStop(v, leader) : null) ??
-    stop('stop the BEs', backends) ??
+    stop(`stop the ${backendsNounOf(backends)}`, backends) ??
     stop('stop the FEs that the leader can spare', spare) ??
     runStepsDecisionOrNull('stop the leader, and then its quorum', inOrder(last))
   );
@@ -209,7 +210,11 @@ function stopBackends(v: ClusterView, backends: readonly BeNode[]): PlannerDecis
     return awaitReplicasBeforeStop(v, gate, 'stopped') ?? waitOrPostpone(v, first, reason, 'be_ready', 'stopped');
   const steps = together.map(node => stopStep(v, node, REQUESTED_REASON, [gate]));
   return (
-    refuseStopOfTooMany(v, backends) ?? runStepsDecisionOrNull(together.length === 1 ? 'stop a BE' : 'stop BEs', steps)
+    refuseStopOfTooMany(v, backends) ??
+    runStepsDecisionOrNull(
+      together.length === 1 ? `stop a ${nodeNounOf(steps[0]?.service ?? null)}` : `stop ${backendsNounOf(steps)}`,
+      steps,
+    )
   );
 }
 
@@ -264,7 +269,10 @@ export function dropUndeclaredMembersRule(v: ClusterView): PlannerDecision | nul
   if (problems.length > 0) return { kind: 'blocked', problems };
   const [first] = frontends;
   if (first !== undefined) return runStepsDecisionOrNull('drop an FE', [dropFrontend(first)]);
-  return runStepsDecisionOrNull('drop BEs', backends.map(dropBackend));
+  return runStepsDecisionOrNull(
+    backends.every(row => row.is_compute_node) ? 'drop compute nodes' : 'drop BEs',
+    backends.map(dropBackend),
+  );
 }
 
 const dropStep = (host: string, service: ServiceName, statement: SqlStatement): Step => ({

@@ -17,6 +17,7 @@ import {
   isServing,
   lacksData,
 } from '../world/node-state.ts';
+import { backendsNounOf } from '../world/placement.ts';
 import type { PlannerDecision, Step, TimeoutKey } from '../world/step.ts';
 import { nodesOfOtherRelease, turnOf } from './release-turns.ts';
 import { restartStep } from './restart-strategies.ts';
@@ -44,7 +45,7 @@ function startNodes(
   stepOf = startStep,
 ): PlannerDecision | null {
   const steps = nodes.filter(canBeStarted).flatMap(node => stepOf(v, node));
-  return runStepsDecisionOrNull(`start ${noun} that are down`, steps);
+  return runStepsDecisionOrNull(`start ${noun === 'BEs' ? backendsNounOf(steps) : noun} that are down`, steps);
 }
 
 export function startFrontendsThatAreDownRule(v: ClusterView): PlannerDecision | null {

@@ -323,7 +323,7 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
   const row = rows.backends.find(candidate => isBackendAt(candidate, nodeHostAndPort(place)));
   if (row === undefined) {
     if (mayHaveUndeclaredRow(v, node)) return [];
-    const hint = 'Deploy again: it registers the BE; a BE never registers itself over storage that it already has.';
+    const hint = 'Deploy again: it registers the node, which never registers itself over storage that it already has.';
     const statement = isComputeService(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
     return [finding('missing', node, `a row ${declaredEndpoint(place)} in ${statement}`, 'none', hint)].map(
       unlessInMaintenance(host),
@@ -331,7 +331,7 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
   }
   const found = [
     ...decommissioned(node, row),
-    ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', declaredAndReportedPorts(be, row)),
+    ...wrongPorts(node, 'Deploy: the node restarts with the ports of cluster.yaml.', declaredAndReportedPorts(be, row)),
     ...sqlManagedConfigDeviations(v, node),
   ];
   if (!row.alive) return [...found, dead(node, host, row.err_msg)];

@@ -7,6 +7,7 @@ import type {
   FeService,
   ServiceName,
 } from '#compiler/contract/cluster-json.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/service-kinds.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { memoize } from './memoize.ts';
@@ -170,3 +171,28 @@ export const asLeavingHost = (
   declared: CompiledHost | undefined,
   services: Pick<CompiledHost, 'fe' | 'be'>,
 ): CompiledHost => ({ ...(declared ?? { ...earlier, maintenance: false }), ...services });
+
+/** Names the kind of a node in a message. */
+export const nodeNounOf = (service: string | null): 'FE' | 'BE' | 'compute node' =>
+  service === 'starrocks-fe' ? 'FE' : service === 'starrocks-cn' ? 'compute node' : 'BE';
+
+/** Returns `BEs`, `compute nodes`, or both, for steps or nodes. */
+export const backendsNounOf = (
+  nodes: readonly { readonly service: string | { readonly name: string } | null }[],
+): string =>
+  [
+    ...new Set(
+      nodes.map(({ service }) => `${nodeNounOf(typeof service === 'string' ? service : (service?.name ?? null))}s`),
+    ),
+  ]
+    .sort()
+    .join(' and ');
+
+/** Counts nodes by their service names, as in `3 FEs and 1 compute node`. */
+export const countNodesByNoun = (services: readonly (string | null)[]): string =>
+  joinWithAnd(
+    ['FE', 'BE', 'compute node'].flatMap(noun => {
+      const count = services.filter(service => nodeNounOf(service) === noun).length;
+      return count === 0 ? [] : plural(count, noun);
+    }),
+  );

@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES, settingDefault } from '#compiler/releases/live-settings.ts';
 import { isCompilerOwnedKey } from '#compiler/rules/conf.ts';
@@ -22,6 +22,7 @@ import {
   sameOnAllFrontendsPredicate,
   valueForLiveSettingChange,
 } from './live-changes.ts';
+import { countNodesByNoun, nodeNounOf } from './placement.ts';
 import { defaultReplicasOn } from './replica-counts.ts';
 import { UPGRADE_SETTING_NAMES } from './upgrade-overrides.ts';
 import { findNodeContainer, type SettingDrift, type World } from './world.ts';
@@ -94,11 +95,13 @@ function howToKeep({ name, running_value, may_be_default }: SettingDrift, kind: 
   return `${when}, write \`${name}: ${value}\` under \`${kind}_conf\` in cluster.yaml.`;
 }
 
-/** Names nodes for a message, such as `2 BEs (10.0.0.1, 10.0.0.2)`. The nodes must be all FEs or all BEs. */
+/** Names nodes for a message, such as `2 BEs (10.0.0.1, 10.0.0.2)`. */
 export function describeNodes(nodes: readonly ClusterNode[]): string {
-  const kind = nodes[0]?.service.kind.toUpperCase() ?? '';
+  const services = nodes.map(({ service }) => service.name);
   const hosts = abbreviateList([...new Set(nodes.map(({ host }) => host.address))], 3);
-  return nodes.length === 1 ? `the ${kind} on ${hosts}` : `${plural(nodes.length, kind)} (${hosts})`;
+  return nodes.length === 1
+    ? `the ${nodeNounOf(services[0] ?? null)} on ${hosts}`
+    : `${countNodesByNoun(services)} (${hosts})`;
 }
 
 /** The runtime settings that each node reports, by `address/service`. */

@@ -45,6 +45,8 @@ export interface GlobalVariable {
 export interface StorageVolume {
   readonly name: string;
   readonly location: string;
+  /** Absent for the provider's default. */
+  readonly endpoint?: string;
   readonly is_default: boolean;
   /**
    * Whether the volume is up to date: this tool made the last change of its properties and secrets, and they match

@@ -1,6 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type {
+  BucketFacts,
   FrontendFacts,
   MetricSample,
   StoppedLoad,
@@ -80,6 +81,8 @@ export interface World {
   readonly stopped_views?: KnownOrUnknown<readonly StoppedView[]>;
   /** Facts for the health check of routine loads; absent if nobody has asked. */
   readonly stopped_loads?: KnownOrUnknown<readonly StoppedLoad[]>;
+  /** Absent without `shared_data`, and in a plan or a deploy, which may be the repair of the bucket. */
+  readonly bucket?: BucketFacts;
   /** Facts for the health checks of tablets. Absent in a run that may change the cluster, which skips these checks. */
   readonly tablet_health?: {
     readonly totals: KnownOrUnknown<TabletTotals>;

@@ -81,11 +81,15 @@ export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): str
   ];
 }
 
-/** Adds the nodes' secrets for a plan. It works without them, but cannot tell the approver that they change. */
+/** Adds those without which a run works, but sees less: the nodes' secrets for a plan, and the bucket keys for `drift`. */
 export function secretVariablesUsedBy(run: RunKind, cluster: ClusterJson): string[] {
-  const { isPreview, startsServices } = VERB_DESCRIPTIONS[run.mode];
-  const ofNodes = isPreview || startsServices ? secretVariablesByUse(cluster).inConf : [];
-  return [...secretVariablesNeededBy(run, cluster), ...ofNodes];
+  const { inConf, ofVolume } = secretVariablesByUse(cluster);
+  const { isPreview, startsServices, watchesDrift } = VERB_DESCRIPTIONS[run.mode];
+  return [
+    ...secretVariablesNeededBy(run, cluster),
+    ...(isPreview || startsServices ? inConf : []),
+    ...(watchesDrift ? ofVolume : []),
+  ];
 }
 
 /**

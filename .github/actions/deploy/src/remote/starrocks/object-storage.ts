@@ -5,7 +5,13 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import aws4 from 'aws4';
-import { awsDomainOf, type BucketKey, resolveS3Endpoint, s3RegionOf } from '#compiler/contract/s3-endpoint.ts';
+import {
+  awsDomainOf,
+  type BucketKey,
+  ENDPOINT_PROPERTIES,
+  resolveS3Endpoint,
+  s3RegionOf,
+} from '#compiler/contract/s3-endpoint.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import type { MachineRoute } from './cluster-state.ts';
@@ -103,22 +109,15 @@ function endpointOf(settings: VolumeSettings, key: BucketKey): URL | null {
   const { location } = settings;
   const properties = resolveS3Endpoint(allProperties(settings), key);
   const [, scheme = '', rest = ''] = /^([a-z0-9]+):\/\/([^/]*)/.exec(location) ?? [];
-  if (!(scheme in ENDPOINTS)) return /:\d+$/.test(rest) ? new URL(`tcp://${rest}`) : null;
+  if (!(scheme in ENDPOINT_PROPERTIES)) return /:\d+$/.test(rest) ? new URL(`tcp://${rest}`) : null;
   const region = properties['aws.s3.region'] ?? 'us-east-1';
   const aws = `https://s3.${awsDomainOf(region)}`;
   const byDefault = { s3: aws, gs: 'https://storage.googleapis.com' }[scheme];
-  const endpoint = properties[ENDPOINTS[scheme] ?? ''] || byDefault;
+  const endpoint = properties[ENDPOINT_PROPERTIES[scheme] ?? ''] || byDefault;
   if (endpoint === undefined) return null;
   const text = endpoint.replace(/^(?!https?:\/\/)/i, 'https://');
   return URL.canParse(text) ? new URL(text) : null;
 }
-
-const ENDPOINTS: Readonly<Record<string, string>> = {
-  s3: 'aws.s3.endpoint',
-  azblob: 'azure.blob.endpoint',
-  adls2: 'azure.adls2.endpoint',
-  gs: 'gcp.gcs.endpoint',
-};
 
 /** Returns the bucket and the folder of a location such as `s3://bucket/a/folder`. */
 export function parseS3Location(location: string): { readonly bucket: string; readonly folder: string } {

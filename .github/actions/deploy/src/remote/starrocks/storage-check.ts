@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
 import { DeployError } from '../../base/error.ts';
+import { continuationOf, listingQuery } from './bucket-listing.ts';
 import type { MachineRoute } from './cluster-state.ts';
 import {
   BucketCredentialsProvider,
@@ -21,6 +22,7 @@ import {
   storageErrorCode,
   storageErrorText,
   storageRefusalHint,
+  unescapeXml,
 } from './storage-errors.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 
@@ -48,7 +50,7 @@ export async function checkStorage(
   const { location } = settings;
   const use = <T>(work: (service: StorageService) => Promise<T>) => withStorageService(ask, settings, options, work);
   if (!location.startsWith('s3://')) return use(service => service.open()).then(() => ({ isByPath: false }));
-  const name = `.starrocks-ha-${randomBytes(6).toString('hex')}`;
+  const name = probeName();
   const probe = await use(service => checkBucket(service, settings, options.key, name));
   if (probe === null) return { isByPath: false };
   const { url, keys, isPathStyle, demandsChecksums } = probe;
@@ -91,7 +93,7 @@ async function checkBucket(
   // allowed to.
   const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketCredentialsProvider(settings).keys(service);
-  const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
+  const [byPath] = bucketUrls(service.endpoint, bucket);
   const attempt = async (address: string): Promise<Refusal | PassedStorageCheck> => {
     const url = new URL(`${address}${objectUrlPath(folder === '' ? name : `${folder}/${name}`)}`);
     const passed = { url, keys, isPathStyle: address === byPath, demandsChecksums: false };
@@ -100,13 +102,89 @@ async function checkBucket(
     if (refusal === null || !/Content-MD5|checksum/i.test(storageErrorText(refusal))) return refusal ?? passed;
     return (await firstRefusal(service, ROUND_TRIP, { url, keys })) ?? { ...passed, demandsChecksums: true };
   };
+  return atEitherAddress(service, settings, key, attempt);
+}
+
+/** Tries the bucket by path, and then by host name. @throws DeployError E_STORAGE if both are refused */
+async function atEitherAddress<T extends object>(
+  service: StorageService,
+  settings: VolumeSettings,
+  key: BucketKey,
+  attempt: (address: string) => Promise<Refusal | T>,
+): Promise<T> {
+  const [byPath = '', byName] = bucketUrls(service.endpoint, parseS3Location(settings.location).bucket);
   const first = await attempt(byPath);
-  if (!('status' in first)) return first;
+  if (!isRefusal(first)) return first;
   const second = byName === undefined ? first : await attempt(byName).catch(() => first);
-  if (!('status' in second)) return second;
+  if (!isRefusal(second)) return second;
   const telling = /Domain|Redirect|PathStyle/.test(storageErrorText(first)) ? second : first;
   throw refusedError(settings.location, telling, key);
 }
+
+const isRefusal = (result: object): result is Refusal => 'status' in result;
+
+/**
+ * Streams the names of the objects in an S3 location, in the order of their bytes. Each page has the whole time limit.
+ * @throws DeployError E_STORAGE
+ */
+export async function* objectsInStorage(
+  ask: MachineRoute,
+  settings: VolumeSettings,
+  options: StorageOptions,
+  pageSize = 1000,
+): AsyncGenerator<string, void> {
+  const { folder } = parseS3Location(settings.location);
+  const asked = { prefix: folder === '' ? '' : `${folder}/`, 'max-keys': String(pageSize) };
+  const readPage = (token?: string) =>
+    withStorageService(ask, settings, options, async service => {
+      const keys = await new BucketCredentialsProvider(settings).keys(service);
+      return atEitherAddress<{ body: string; token?: string }>(service, settings, options.key, async address => {
+        const answer = await sendPatiently(service, {
+          method: 'GET',
+          url: new URL(`${address}/${listingQuery(asked, token)}`),
+          keys,
+        });
+        const continuation = continuationOf(answer);
+        return continuation === null ? { ...answer, method: 'GET' } : { ...continuation, body: answer.body };
+      });
+    });
+
+  for (let page = await readPage(); page !== null; page = page.token === undefined ? null : await readPage(page.token))
+    for (const [, name = ''] of page.body.matchAll(/<Key>([^<]+)</g)) yield unescapeXml(name);
+}
+
+async function sendPatiently(service: StorageService, request: StorageRequest): Promise<StorageAnswer> {
+  let answer = await service.send(request);
+  for (const ms of SHORT_RETRY_PAUSES_MS)
+    if (isTransientResponse(answer)) answer = await sleep(ms).then(() => service.send(request));
+  return answer;
+}
+
+/** Whether an object that is written at one endpoint appears at the other. @throws DeployError E_STORAGE */
+export async function isSameStorage(
+  ask: MachineRoute,
+  written: VolumeSettings,
+  read: VolumeSettings,
+  options: StorageOptions,
+): Promise<boolean> {
+  const name = probeName();
+  const send = (method: string, target: Target) =>
+    withStorageService(ask, written, options, service => firstRefusal(service, [method], target));
+  const probe = await withStorageService(ask, written, options, service =>
+    checkBucket(service, written, options.key, `${name}/test`),
+  );
+  if (probe === null) return false;
+
+  try {
+    await send('PUT', probe);
+    const location = read.location.replace(/\/*$/, `/${name}`);
+    return (await objectsInStorage(ask, { ...read, location }, options).next()).done !== true;
+  } finally {
+    await send('DELETE', probe);
+  }
+}
+
+const probeName = (): string => `.starrocks-ha-${randomBytes(6).toString('hex')}`;
 
 const ROUND_TRIP = ['PUT', 'GET', 'DELETE'];
 
@@ -117,9 +195,7 @@ async function firstRefusal(
   target: Target,
 ): Promise<Refusal | null> {
   for (const method of methods) {
-    const send = () => service.send({ ...target, method, body: method === 'PUT' ? 'starrocks-ha\n' : '' });
-    let answer = await send();
-    for (const ms of SHORT_RETRY_PAUSES_MS) if (isTransientResponse(answer)) answer = await sleep(ms).then(send);
+    const answer = await sendPatiently(service, { ...target, method, body: method === 'PUT' ? 'starrocks-ha\n' : '' });
     if (answer.status >= 300) return { ...answer, method };
   }
   return null;
@@ -127,7 +203,8 @@ async function firstRefusal(
 
 /** Without keys no object can be written, but the service still says if the bucket does not exist. */
 async function missingBucket(service: StorageService, address: string): Promise<Refusal | null> {
-  const answer = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys: null });
+  const answer = await sendPatiently(service, { method: 'HEAD', url: new URL(`${address}/`), keys: null });
+  if (answer.status >= 502) return { ...answer, method: 'HEAD' };
   // The answer to HEAD has no body to hold the code.
   return answer.status === 404 ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' } : null;
 }

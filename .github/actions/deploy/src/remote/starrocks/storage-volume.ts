@@ -1,5 +1,10 @@
 import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
-import { resolveS3Endpoint, withPathStyle } from '#compiler/contract/s3-endpoint.ts';
+import {
+  endpointPropertyOf,
+  resolveS3Endpoint,
+  volumeEndpointOf,
+  withPathStyle,
+} from '#compiler/contract/s3-endpoint.ts';
 import { sqlName } from '../../base/sql-name.ts';
 import type { StorageVolume } from '../../planner/world/status-rows.ts';
 import type { SqlConnection } from './client.ts';
@@ -26,6 +31,14 @@ export function volumeSettings(shared: BucketSettings, values: Readonly<Record<s
   });
   const whole = found.length === Object.keys(secrets).length;
   return { location, properties, variables: secrets, secrets: whole ? Object.fromEntries(found) : null };
+}
+
+/** Returns the settings with the endpoint that the cluster uses now. */
+export function atEndpointOf({ endpoint = '' }: StorageVolume, settings: VolumeSettings): VolumeSettings {
+  const name = endpointPropertyOf(settings.location);
+  const secrets =
+    settings.secrets && Object.fromEntries(Object.entries(settings.secrets).filter(([key]) => key !== name));
+  return { ...settings, secrets, properties: { ...settings.properties, [name]: endpoint } };
 }
 
 /** The name of a volume that this tool creates. */
@@ -69,10 +82,12 @@ async function findVolume(sql: Pick<SqlConnection, 'query'>, settings: VolumeSet
     const [row = {}] = await sql.query(describeVolumeStatement(name));
     const { IsDefault: isDefault, Comment: comment = '' } = row;
     const { location, properties: shown } = parseStorageVolume(row);
+    const endpoint = volumeEndpointOf({ location, properties: shown });
     const compared = compareWithComment(comment, settings);
     const current = compared.is_up_to_date && !ignoresKeys(shown, settings);
     const volume = {
       ...compared,
+      ...(endpoint !== '' && { endpoint }),
       comment,
       name,
       location,

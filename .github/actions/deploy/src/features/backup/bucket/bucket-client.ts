@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
 import type { ChangeGuard } from '../../../remote/ssh/change-guard.ts';
+import { continuationOf, listingQuery } from '../../../remote/starrocks/bucket-listing.ts';
 import type { MachineRoute } from '../../../remote/starrocks/cluster-state.ts';
 import {
   AssumeRoleDeniedError,
@@ -142,21 +143,16 @@ export class BucketClient {
 
   async *#pages(asked: Readonly<Record<string, string>>): AsyncGenerator<string> {
     const page = (token?: string): Promise<StorageResponse> => {
-      const query = new URLSearchParams({ 'list-type': '2', ...asked, ...(token && { 'continuation-token': token }) });
-      // Write spaces as %20 instead of `+`, because the request's signature is computed over that form.
-      const coming = this.#ask({ method: 'GET', path: `?${query.toString().replaceAll('+', '%20')}` });
+      const coming = this.#ask({ method: 'GET', path: listingQuery(asked, token) });
       // Avoid an unhandled rejection: this page is fetched ahead, and the caller may stop without awaiting it.
       coming.catch(() => undefined);
       return coming;
     };
     for (let next: Promise<StorageResponse> | null = page(); next !== null; ) {
       const answer: StorageResponse = await next;
-      const token = /<NextContinuationToken>([^<]+)</.exec(answer.body)?.[1];
-      const hasMore = answer.body.includes('<IsTruncated>true<');
-      // Fail on a truncated listing, because an object that is not listed would be reported as lost.
-      const isWhole = answer.body.includes('</ListBucketResult>') && (!hasMore || token !== undefined);
-      if (answer.status >= 300 || !isWhole) throw refusedError('list its objects', answer);
-      next = hasMore ? page(unescapeXml(token ?? '')) : null;
+      const continuation = continuationOf(answer);
+      if (continuation === null) throw refusedError('list its objects', answer);
+      next = continuation.token === undefined ? null : page(continuation.token);
       yield answer.body;
     }
   }

@@ -1,14 +1,15 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { endpointPropertyOf, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { updateBackendRow, updateClusterRows } from '../build-world.ts';
 import { type ClusterNode, type ClusterView, isComputeNode, isSelectedAndReachable } from '../cluster-view.ts';
 import { confValueEqualsReportedValue } from '../conf-values.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import { bucketKeyVariables, isHeldByOutdatedKeys } from '../outdated-secrets.ts';
+import { isHeldByOutdatedKeys } from '../outdated-secrets.ts';
 import { nodeHostAndPort } from '../placement.ts';
-import type { ClusterStatusRows, GlobalVariable } from '../status-rows.ts';
+import type { ClusterStatusRows, GlobalVariable, StorageVolume } from '../status-rows.ts';
 import { type World, wantedLocationLabel } from '../world.ts';
 import type { SqlConfigDeviation, SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 import { liveSettingsReconciler } from './settings.ts';
@@ -76,26 +77,38 @@ export const objectStorageWriteTestOperations = (
 ): readonly MachineOperation[] =>
   desired.shared_data === undefined ? [] : [{ kind: 'tryVolume', host: host.address }];
 
+/** Returns `endpoint OLD → NEW`; null if it stays, or if cluster.yaml keeps it secret. */
+export function endpointChangeOf({ desired: { shared_data }, rows }: ClusterView): string | null {
+  const volume = rows?.volume;
+  if (!volume || volume.is_up_to_date || shared_data === undefined) return null;
+  if (endpointPropertyOf(shared_data.location) in shared_data.secrets) return null;
+
+  const from = volume.endpoint || 'default';
+  const to = volumeEndpointOf(shared_data) || 'default';
+  return from === to ? null : `endpoint ${from} → ${to}`;
+}
+
+function whyVolumeIsSet(v: ClusterView, volume: StorageVolume | null): string {
+  if (volume === null) return 'the cluster has no storage volume yet';
+  if (volume.is_up_to_date) return `${volume.name} is not the default`;
+  return (
+    endpointChangeOf(v) ?? (volume.keys_of_run === 'new' ? 'it gets new keys' : 'its properties or secrets differ')
+  );
+}
+
 /** Creates the storage volume or updates its properties and secrets, and makes it the default volume. */
 const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' }> = {
   kind: 'setVolume',
   stepTitle: 'set the storage volume',
   nameInErrors: 'setting the storage volume',
-  headline: () => 'sets the storage volume',
+  headline: ({ reasonsText }) => `sets the storage volume (${reasonsText})`,
   differences(v) {
     const found = v.rows?.volume;
     if (found === undefined || (found?.is_up_to_date && found.is_default)) return [];
     if (isHeldByOutdatedKeys(found)) return [];
     const from = v.frontends.find(isSelectedAndReachable);
     if (from === undefined) return [];
-    const reason =
-      found === null
-        ? 'the cluster has no storage volume yet'
-        : found.is_up_to_date
-          ? `${found.name} is not the default`
-          : found.keys_of_run === 'new'
-            ? `it gets the keys in ${joinWithAnd(bucketKeyVariables(v.desired))}`
-            : 'its properties or secrets differ';
+    const reason = whyVolumeIsSet(v, found);
     const statement = { kind: 'setVolume' } as const;
     return [
       {
@@ -113,9 +126,10 @@ const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' 
     })),
   founded: ({ shared_data }) => (shared_data === undefined ? {} : { volume: null }),
   reviewed(world, base, head) {
+    const endpoint = base.shared_data && volumeEndpointOf(base.shared_data);
     const current = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
     return updateClusterRows(world, rows =>
-      rows.volume ? { volume: { ...rows.volume, is_up_to_date: current } } : {},
+      rows.volume ? { volume: { ...rows.volume, ...(endpoint && { endpoint }), is_up_to_date: current } } : {},
     );
   },
   proofKey: (_, rows) => JSON.stringify(rows.volume) ?? '',

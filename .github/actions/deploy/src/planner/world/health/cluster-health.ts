@@ -21,22 +21,27 @@ const at = (node: string | null, found: readonly JudgedCheck[]): HealthFinding[]
 
 /** Runs every health check on the declared nodes and machines. Leaves out the warnings that cluster.yaml accepts. */
 export function healthFindingsOf(v: ClusterView): HealthFinding[] {
-  const { tablet_health, stopped_loads, stopped_views } = v.world;
+  const { bucket, tablet_health, stopped_loads, stopped_views } = v.world;
   const accepted = v.desired.accept_warnings ?? [];
   return [
-    ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node)))),
-    ...v.backends.flatMap(node => at(node.key, judgeHealth('be', nodeFactsOf(v, node)))),
+    ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node), v.desired))),
+    ...v.backends.flatMap(node => at(node.key, judgeHealth('be', nodeFactsOf(v, node), v.desired))),
     ...v.desired.hosts.flatMap(host =>
       at(
         host.address,
-        judgeHealth('machine', {
-          ...machineFactsOf(v, host),
-          olderCopyMessages: olderCopiesOn(v, host),
-          mounts: mountsOn(v, host),
-        }),
+        judgeHealth(
+          'machine',
+          {
+            ...machineFactsOf(v, host),
+            olderCopyMessages: olderCopiesOn(v, host),
+            mounts: mountsOn(v, host),
+          },
+          v.desired,
+        ),
       ),
     ),
-    ...at(null, tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(v, tablet_health))),
+    ...at(null, tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(v, tablet_health), v.desired)),
+    ...at(null, bucket === undefined ? [] : judgeHealth('bucket', bucket, v.desired)),
     ...at(null, stopped_loads === undefined ? [] : judgeLoads(stopped_loads, accepted)),
     ...at(null, stopped_views === undefined ? [] : judgeViews(stopped_views, accepted)),
   ].filter(({ check, level, wasNotAsked }) => !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)));

@@ -6,7 +6,10 @@ import { isBackendAt } from '../../../planner/world/status-rows.ts';
 import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/virtual-ip.ts';
 import { type NodeAnswer, nodeKey, reachedMachines, type World } from '../../../planner/world/world.ts';
 import { isPortClosed } from '../../ssh/tcp.ts';
-import { type MachineRoute, probeNode } from '../cluster-state.ts';
+import { readBucketHealth } from '../bucket-health.ts';
+import { type MachineRoute, probeNode, queryFeOrFailureReason } from '../cluster-state.ts';
+import { isUserDatabase, readExistingTables } from '../databases.ts';
+import { checkDataIsAtEndpoint } from '../endpoint-change.ts';
 import { readOwnRole } from '../fe-role.ts';
 import type { FeConnectionSettings } from '../login.ts';
 import { connectToFirstReachable } from '../retry.ts';
@@ -107,12 +110,37 @@ export class LiveProbes {
   }
 
   /**
-   * Checks from this machine whether StarRocks can keep its data on the object storage. @throws DeployError E_STORAGE
+   * Checks from this machine whether StarRocks can keep its data on the object storage, and finds it there.
+   * @returns warnings about what could not be checked
+   * @throws DeployError E_STORAGE
    */
-  async checkVolume(ask: MachineRoute): Promise<void> {
+  async checkVolume(ask: MachineRoute, rows: World['cluster']): Promise<string[]> {
     const { volume, timeoutMs } = this.#access.options;
-    if (volume === undefined) return;
+    if (volume === undefined) return [];
     this.#isBucketByPath = (await checkStorage(ask, volume, { key: 'shared_data', timeoutMs })).isByPath;
+    if (!rows.known || !rows.value.volume) return [];
+
+    const mayHaveTables = async (): Promise<boolean> => {
+      const frontend = this.#access.routes.ask(rows.value.answering_fe) ?? ask;
+      const tables = await queryFeOrFailureReason(frontend, this.#access.options, sql => readExistingTables(sql));
+      return !tables.known || [...tables.value].some(([database, { size }]) => isUserDatabase(database) && size > 0);
+    };
+    return checkDataIsAtEndpoint(ask, volume, { volume: rows.value.volume, mayHaveTables }, timeoutMs);
+  }
+
+  /** Asks the bucket from one machine, if possible from that of a compute node. */
+  async bucketHealth({ cluster, hosts }: World, access: 'read' | 'write'): Promise<Pick<World, 'bucket'>> {
+    const { desired, routes, options } = this.#access;
+    if (options.volume === undefined) return {};
+
+    const [ask] = desired.hosts
+      .toSorted((a, b) => b.be.length - a.be.length)
+      .flatMap(({ address }) => (hosts[address]?.known === true ? (routes.ask(address) ?? []) : []));
+    if (ask === undefined)
+      return { bucket: { failure: null, untested: 'The bucket was not tested: no machine answers.' } };
+
+    const volume = cluster.known ? cluster.value.volume : undefined;
+    return { bucket: await readBucketHealth(ask, options.volume, volume, { access, timeoutMs: options.timeoutMs }) };
   }
 
   /** The settings of the storage volume, with what `checkVolume` has found. */
