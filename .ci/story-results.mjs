@@ -14,6 +14,7 @@ const escaped = text => text.replace(/[&<>`|*_~[\]#@\\]/g, character => `&#${cha
  * @property {string} release
  * @property {string} story
  * @property {boolean} isRequired whether a version of this program may be published only if it has passed
+ * @property {boolean} isUnproven whether it has never passed on real nodes
  * @property {'passed' | 'failed' | 'left out' | 'no result'} state
  * @property {string} markdown its time, its first cause, or why it did not run
  */
@@ -31,6 +32,7 @@ export function readStoryResults(top) {
       release,
       story,
       isRequired: own.some(({ required }) => required.includes(story)),
+      isUnproven: jobs.some(({ unproven = [] }) => unproven.includes(story)),
       ...outcomeOf(story, own),
     }));
   });

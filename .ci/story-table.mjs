@@ -6,9 +6,12 @@ const results = readStoryResults(process.argv[2]);
 const [releases, stories] = ['release', 'story'].map(key => [...new Set(results.map(result => result[key]))]);
 
 const row = cells => `| ${cells.join(' | ')} |`;
-const table = [
+const table = chosen => [
   row(['story', ...releases]),
   row(['---', ...releases.map(() => '---')]),
-  ...stories.map(story => row([story, ...results.filter(one => one.story === story).map(({ markdown }) => markdown)])),
+  ...chosen.map(story => row([story, ...results.filter(one => one.story === story).map(({ markdown }) => markdown)])),
 ];
-console.log(['## Stories on real StarRocks', '', ...(results.length === 0 ? ['No job has left a report.'] : table)].join('\n'));
+const unproven = stories.filter(story => results.some(one => one.story === story && one.isUnproven));
+const proven = stories.filter(story => !unproven.includes(story));
+console.log(['## Stories on real StarRocks', '', ...(results.length === 0 ? ['No job has left a report.'] : table(proven))].join('\n'));
+if (unproven.length > 0) console.log(['', '### Never passed before, and not needed for a release', '', ...table(unproven)].join('\n'));

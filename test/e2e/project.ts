@@ -9,6 +9,7 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import { prepareRun, type RunInput } from '#deploy/run/prepare-run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
+import { watchRun } from '../lab/evidence.ts';
 
 /** A person's clone: a cluster.yaml, what it compiles to, and runs from there. */
 export class Project {
@@ -65,7 +66,13 @@ export class Project {
     onProgress: ProgressCallback = () => undefined,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<RunReport> {
-    return dispatchClusterCommand(this.#input(mode, input), { env: this.env, onProgress, signal });
+    return watchRun(this, watch => {
+      const both: ProgressCallback = progress => {
+        watch(progress);
+        onProgress(progress);
+      };
+      return dispatchClusterCommand(this.#input(mode, input), { env: this.env, onProgress: both, signal });
+    });
   }
 
   /** Brings something back from the newest backup. */

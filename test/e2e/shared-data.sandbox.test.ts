@@ -125,6 +125,50 @@ describe('a cluster on object storage', () => {
     });
   });
 
+  it('fails its health check while the bucket refuses, and only `diagnose` writes', async () => {
+    const failing = async (mode: 'status' | 'drift') =>
+      (await cluster.run(mode)).findings.filter(({ kind }) => kind === 'bucket');
+    s3.fault = method => (method === 'GET' ? undefined : 403);
+    expect([await failing('status'), await failing('drift')]).toEqual([[], []]);
+    expect((await cluster.run('diagnose')).diagnoses).toMatchObject([{ check: 'bucket' }]);
+
+    s3.fault = () => 403;
+    for (const mode of ['status', 'drift'] as const) expect(await failing(mode)).toMatchObject([{ severity: 'error' }]);
+    expect((await cluster.deploy()).outcome).toBe('unchanged');
+    s3.fault = () => undefined;
+  });
+
+  it.each([{}, { ...KEYS, S3_KEY: 'of somebody else' }])(
+    'says that the login was not tested with the keys %j',
+    async env => {
+      declare();
+      cluster.project.env = env;
+      const { advice, findings } = await cluster.run('status');
+      cluster.project.env = { ...KEYS };
+      expect([
+        advice.filter(text => text.includes('was not tested')).length,
+        findings.filter(({ kind }) => kind === 'bucket'),
+      ]).toEqual([1, []]);
+    },
+  );
+
+  it('moves to another server as the manual says, but not before its objects', async () => {
+    const old = s3;
+    old.write('starrocks/db1/rows.dat', 'rows');
+    s3 = await startS3({ address: '127.0.64.10', bucket: 'lake', keys: old.keys });
+    expect(problemsOf(await cluster.run('stop', { reason: 'move' }))).toEqual([]);
+    declare();
+    const refused = await cluster.run('deploy');
+    expect(problemsOf(refused)).toEqual([expect.stringContaining('such as starrocks/db1/rows.dat')]);
+    expect(refused.steps.filter(({ title, outcome }) => title.includes('starrocks-cn') && outcome === 'done')).toEqual(
+      [],
+    );
+
+    s3.write('starrocks/db1/rows.dat', 'rows');
+    expect((await cluster.deploy()).headline).toContain(`endpoint ${old.endpoint} → ${s3.endpoint}`);
+    await old.stop();
+  });
+
   it('restarts its compute nodes one after the other', async () => {
     declare('lake', '4.1.8', { be_service_threads: '65' });
     const restarts = cluster.hosts.map(({ address }) => `restart starrocks-cn on ${address}`);

@@ -1,6 +1,7 @@
-import { describe, vi } from 'vitest';
+import { afterEach, describe, vi } from 'vitest';
 import { describeUnless } from '../left-out.ts';
 import { labAvailable } from './available.ts';
+import { keepDiagnosis } from './evidence.ts';
 import { isReal, patience } from './real-images.ts';
 
 vi.setConfig({ testTimeout: patience(300_000), hookTimeout: patience(300_000) });
@@ -9,7 +10,10 @@ const availability = await labAvailable();
 
 /** Declares a suite that needs real hosts. */
 export const describeInLab = (name: string, tests: () => void): void =>
-  describeUnless(availability.ok ? null : availability.why, name, tests);
+  describeUnless(availability.ok ? null : availability.why, name, () => {
+    afterEach(({ task }) => (task.result?.state === 'fail' ? keepDiagnosis() : undefined));
+    tests();
+  });
 
 /**
  * Declares a suite that runs beside others of its kind, with its own tests in order. `describe.sequential` alone would

@@ -35,9 +35,11 @@ Subsystem sftp internal-sftp
 /** Writes the files in which a host differs from this machine into the upper folder of its overlay. */
 export async function makeDisk(machine: Machine, contents: DiskContents): Promise<void> {
   const upper = join(machine.state, 'upper');
-  for (const folder of ['upper/var/lib/docker', 'work', 'root', 'docker']) {
+  // The overlay of / lacks all of /var if that is a file system of its own.
+  for (const folder of ['upper/var/lib/docker', 'upper/var/log', 'upper/var/tmp', 'work', 'root', 'docker']) {
     await mkdir(join(machine.state, folder), { recursive: true });
   }
+  await chmod(join(upper, 'var/tmp'), 0o1777);
   for (const [name, { text, mode }] of Object.entries(await filesOf(machine, contents))) {
     const path = join(upper, name);
     await mkdir(dirname(path), { recursive: true });

@@ -2,6 +2,7 @@ import { copyFile, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { labRoot } from './available.ts';
 import { makeDisk } from './disk.ts';
+import { keepNodeLogs } from './evidence.ts';
 import { hostOf, type Image, type LabHost, type Machine } from './host.ts';
 import { type KeyPair, makeKeys } from './keys.ts';
 import { ip, shell } from './shell.ts';
@@ -100,6 +101,7 @@ async function build(site: Site, options: LabOptions): Promise<Lab> {
       await Promise.all(hosts.map(host => host.importImage(image)));
     },
     stop: async () => {
+      await keepNodeLogs(all);
       await Promise.all(all.map(host => host.kill()));
       await remove(site);
     },

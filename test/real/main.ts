@@ -1,15 +1,9 @@
-/**
- * `npm run test:real -- --release 4.1.8 [--next 4.2.0] [--images FOLDER] [--shard 1/3] [--record] [STORY …]`: the stories of the
- * lab on real StarRocks. With `--one-machine`, their epilogues switch off only the first machine, instead of one of each role.
- * With `--bench NAME`, which may be repeated, it runs these benchmarks instead. `--report FOLDER` is for
- * the nightly run, and writes what `.ci/story-results.mjs` reads. test/docs/real-starrocks.md has the details.
- * `npm run test:real -- days --seed N --runs M` plays random bad days instead: see test/docs/real-days.md.
- * `npm run test:real -- trial` plays one short story, and prints a result for an issue.
- */
+/** `npm run test:real`: plays stories, days or benchmarks on real StarRocks. */
+
 import { existsSync, readdirSync, rmdirSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, statfs, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { RECOMMENDED_RELEASE, seriesOf } from '#compiler/releases/release-table.ts';
@@ -23,6 +17,7 @@ import {
   type WantedDays,
 } from '../days/wanted-days.ts';
 import { labAvailable, labRoot } from '../lab/available.ts';
+import { CAUSE_FILE, EVIDENCE_VARIABLE } from '../lab/evidence.ts';
 import type { Variables } from '../lab/host.ts';
 import { fetchKafka } from '../lab/kafka.ts';
 import { REAL_RUN_VARIABLE, type RealRun } from '../lab/real-images.ts';
@@ -30,35 +25,64 @@ import { imageOf, KINDS } from '../lab/starrocks-images.ts';
 import { runConfined } from './confined-run.ts';
 import { playStories } from './play-stories.ts';
 import { storiesOfShard } from './shards.ts';
-import { CHANGE_THE_RELEASE, fileOf, stories } from './stories.ts';
-import { previousPatchOf, resultLines, TRIAL_STORY, versionLines } from './trial.ts';
+import { CHANGE_THE_RELEASE, fileOf, stories, UNPROVEN } from './stories.ts';
+import { previousPatchOf, resultLines, TRIAL_STORY, versionLines, whyDiskIsTooSmall } from './trial.ts';
 import { type ImageOrigin, isPublished, unpack } from './unpack.ts';
 
 const RESULTS_FILE = 'tested.json';
 
+const USAGE = `npm run test:real -- trial [--object-storage]
+  One short story on the official images, with a result for an issue.
+npm run test:real -- [STORY …] [--shard 1/3] [--one-machine] [--record]
+  The stories of the lab. With --bench NAME, that benchmark instead.
+npm run test:real -- days [--ordinary | --lives] [--seed N] [--runs N]
+  Random days. Also --day NAME, --against VERSION and --stand-in.
+
+  --release 4.1.8   the release of the images
+  --next 4.2.0      the release to which stories change
+  --images FOLDER   take the images from there, and download none
+  --report FOLDER   keep the results there, and the logs of failed stories
+
+It needs Linux, root and Docker. See test/docs/real-starrocks.md.`;
+
 const text = { type: 'string' } as const;
-const { values, positionals } = parseArgs({
-  options: {
-    release: text,
-    next: text,
-    images: text,
-    shard: text,
-    report: text,
-    seed: text,
-    runs: text,
-    day: text,
-    'stand-in': { type: 'boolean', default: false },
-    ordinary: { type: 'boolean', default: false },
-    lives: { type: 'boolean', default: false },
-    against: { ...text, multiple: true },
-    bench: { ...text, multiple: true },
-    record: { type: 'boolean', default: false },
-    'one-machine': { type: 'boolean', default: false },
-  },
-  allowPositionals: true,
-});
+const OPTIONS = {
+  help: { type: 'boolean', short: 'h' },
+  'object-storage': { type: 'boolean', default: false },
+  release: text,
+  next: text,
+  images: text,
+  shard: text,
+  report: text,
+  seed: text,
+  runs: text,
+  day: text,
+  'stand-in': { type: 'boolean', default: false },
+  ordinary: { type: 'boolean', default: false },
+  lives: { type: 'boolean', default: false },
+  against: { ...text, multiple: true },
+  bench: { ...text, multiple: true },
+  record: { type: 'boolean', default: false },
+  'one-machine': { type: 'boolean', default: false },
+} as const;
+
+function readArguments() {
+  try {
+    return parseArgs({ options: OPTIONS, allowPositionals: true });
+  } catch (error) {
+    refuse(`${(error as Error).message}\n\n${USAGE}`);
+  }
+}
+
+const { values, positionals } = readArguments();
+if (values.help === true) {
+  process.stdout.write(`${USAGE}\n`);
+  process.exit(0);
+}
 const isTrial = positionals.join() === 'trial';
-if (isTrial && values.release === undefined) {
+if (values['object-storage'] && !isTrial) refuse('--object-storage is only for `trial`.');
+const trialStory = values['object-storage'] ? 'object-storage' : TRIAL_STORY;
+if (isTrial && CHANGE_THE_RELEASE.has(trialStory) && values.release === undefined) {
   values.next ??= RECOMMENDED_RELEASE;
   values.release = previousPatchOf(values.next);
 }
@@ -81,7 +105,10 @@ if (values.against !== undefined && !values.lives) refuse('--against is only for
 const report = values.report === undefined ? null : resolve(values.report);
 
 /** A version of this program needs these stories. Those that change the release depend on another series too. */
-const required = release === RECOMMENDED_RELEASE ? stories().filter(name => !CHANGE_THE_RELEASE.has(name)) : [];
+const required =
+  release === RECOMMENDED_RELEASE
+    ? stories().filter(name => !CHANGE_THE_RELEASE.has(name) && !UNPROVEN.includes(name))
+    : [];
 
 /** Says which stories this run is about, and why some do not run. */
 async function writeAbout(leftOut: Iterable<string>, why: string): Promise<void> {
@@ -89,7 +116,7 @@ async function writeAbout(leftOut: Iterable<string>, why: string): Promise<void>
   await mkdir(report, { recursive: true });
   await writeFile(
     join(report, 'about.json'),
-    JSON.stringify({ release, stories: stories(), required, leftOut: [...leftOut], why }),
+    JSON.stringify({ release, stories: stories(), required, unproven: UNPROVEN, leftOut: [...leftOut], why }),
   );
 }
 
@@ -111,7 +138,7 @@ if (next === null)
   await writeAbout(CHANGE_THE_RELEASE, values.next ? `no image of ${values.next} yet` : 'no next release');
 
 function chosenStories(): readonly string[] {
-  const named = isTrial ? [TRIAL_STORY] : positionals;
+  const named = isTrial ? [trialStory] : positionals;
   const unknown = named.find(name => !stories().includes(name));
   if (unknown !== undefined) refuse(`No story is called ${unknown}. There are: ${stories().join(', ')}.`);
   const wanted = named.length > 0 ? named : stories();
@@ -188,6 +215,22 @@ const npmRun = (script: string, words: readonly string[]): string[] => [
 ];
 const vitestOn = (file: string): string[] => npmRun('test:lab', [...WITHOUT_CACHES, file]);
 
+async function checkRoomFor(images: number): Promise<void> {
+  const why = whyDiskIsTooSmall(await statfs(labRoot), images);
+  if (why !== null)
+    throw new Error(`${labRoot} ${why}. Free some space, or name a folder on another disk in LAB_ROOT.`);
+}
+
+/** Finds out before the downloads whether the trial can run here. */
+async function checkThisComputer(): Promise<void> {
+  await checkRoomFor(KINDS.length * (next === null ? 1 : 2));
+  print('Booting one machine, to see whether a lab works here.');
+  if (!(await runConfined([process.execPath, 'compiler/run.mjs', 'test/real/boot-one.ts'], {}, signal)))
+    throw new Error(
+      ['No machine of a lab boots here. Please paste this output into an issue.', ...versionLines()].join('\n'),
+    );
+}
+
 async function unpackImages(): Promise<ImageOrigin[]> {
   const images: ImageOrigin[] = [];
   for (const one of values['stand-in'] ? [] : next === null ? [release] : [release, next])
@@ -208,21 +251,42 @@ async function playDays(wanted: WantedDays): Promise<boolean> {
   return succeeded;
 }
 
+/** The evidence of the last failed story, for the text of an issue. */
+let cause = '';
+
 async function runStory(file: string, ownReport: string, ending: AbortSignal): Promise<boolean> {
   const kafka = file === fileOf('kafka') ? await fetchKafka(join(run.folder, 'kafka'), ending) : {};
-  return runConfined(vitestOn(file), { ...env, ...kafka, TEST_REPORT: ownReport }, ending);
+  const evidence = await mkdtemp(join(report ?? tmpdir(), `starrocks-ha-${basename(file, '.lab.test.ts')}-`));
+  // Root has made the folder, and an ordinary user reads or uploads it.
+  await chmod(evidence, 0o755);
+  const hasPassed = await runConfined(
+    vitestOn(file),
+    { ...env, ...kafka, TEST_REPORT: ownReport, [EVIDENCE_VARIABLE]: evidence },
+    ending,
+  );
+
+  if (hasPassed || readdirSync(evidence).length === 0) await rm(evidence, { recursive: true });
+  else print(`The nodes' masked logs and the diagnosis are in ${evidence}.`);
+  cause = await readFile(join(evidence, CAUSE_FILE), 'utf8').catch(() => '');
+  return hasPassed;
 }
 
 /** Returns whether all has passed. */
 async function play(): Promise<boolean> {
+  if (isTrial) await checkThisComputer();
   const images = await unpackImages();
+  if (isTrial) await checkRoomFor(0);
   if (values.bench !== undefined) return runConfined(npmRun('bench', values.bench), env, signal);
   if (days !== null) return playDays(days);
   const resultsFile = join(report ?? run.folder, RESULTS_FILE);
   const results = await playStories(chosen, { run: runStory, resultsFile, signal, print });
   const passed = results.filter(({ complaints }) => complaints.length === 0).length;
   if (isTrial) {
-    const lines = [...versionLines(), ...results.flatMap(result => resultLines(images, result))];
+    const lines = [
+      ...versionLines(),
+      ...results.flatMap(result => resultLines(images, result)),
+      ...(cause === '' ? [] : [cause]),
+    ];
     print(['', 'Please paste these lines into an issue:', '', '```text', ...lines, '```'].join('\n'));
   } else print(`Stories that passed: ${passed} of ${chosen.length}.`);
   return passed === chosen.length;

@@ -17,6 +17,9 @@ export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
   'there-and-back',
 ]);
 
+/** Stories that have never passed on real nodes. They are reported apart, and block no release. Remove one when it has passed. */
+export const UNPROVEN: readonly string[] = ['object-storage'];
+
 /** The names of all stories of the lab that have a cluster. */
 export const stories = (): string[] =>
   readdirSync(FOLDER)

@@ -38,3 +38,18 @@ export function resultLines(images: readonly ImageOrigin[], { tests, complaints,
     `After ${Math.ceil(seconds / 60)} min: ${complaints[0] ?? 'all steps passed.'}`,
   ];
 }
+
+/** An estimate for one unpacked image: nobody has measured the official ones yet. */
+const IMAGE_BYTES = 5e9;
+/** An FE starts only with 5.4 GB free, and the nodes write logs and rows. */
+const WORKING_BYTES = 8e9;
+
+/** Says why a disk is too small for so many further images; null if it is not. Loads need 5 % of it, or 100 GiB. */
+export function whyDiskIsTooSmall(
+  { bavail, blocks, bsize }: { bavail: number; blocks: number; bsize: number },
+  images: number,
+): string | null {
+  const needed = images * IMAGE_BYTES + WORKING_BYTES + Math.min(0.05 * blocks * bsize, 100 * 2 ** 30);
+  const free = bavail * bsize;
+  return free < needed ? `has ${Math.floor(free / 1e9)} GB free, and needs about ${Math.ceil(needed / 1e9)} GB` : null;
+}

@@ -32,6 +32,8 @@ export interface S3Server {
   readonly keys: S3Keys;
   /** These may only list and read. */
   readonly reader: S3Keys;
+  /** Opens the bucket to further keys. */
+  addKeys(keys: S3Keys): void;
   /** Answers a request in place of the server; undefined lets it through. */
   fault: (method: string, url: string, headers: Headers) => S3Fault | undefined;
   /** Names of the files that hold the bucket's objects. */
@@ -93,6 +95,7 @@ export async function startS3({
     bucket,
     keys,
     reader,
+    addKeys: ({ access_key, secret_key }) => void account.createKeyPair(access_key, secret_key),
     fault: () => undefined,
     objects,
     read: key => (existsSync(fileOf(key)) ? readFileSync(fileOf(key)) : undefined),

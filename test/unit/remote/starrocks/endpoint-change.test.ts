@@ -1,0 +1,70 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { checkDataIsAtEndpoint } from '#deploy/remote/starrocks/endpoint-change.ts';
+import { type S3Server, startS3 } from '../../../sandbox/s3.ts';
+
+let old: S3Server;
+let next: S3Server;
+
+beforeEach(async () => {
+  old = await startS3({ address: '127.0.0.1', port: 0 });
+  next = await startS3({ address: '127.0.0.1', port: 0 });
+  for (const name of ['data/a', 'data/b']) old.write(name, 'rows');
+});
+afterEach(() => Promise.all([old.stop(), next.stop()]));
+
+async function forward(_host: string, port: number) {
+  const socket = connect(port, '127.0.0.1');
+  await once(socket, 'connect');
+  return socket;
+}
+
+const moveTo = (endpoint: string, hasTables = true) =>
+  checkDataIsAtEndpoint(
+    { address: '10.0.0.1', forward },
+    {
+      location: 's3://starrocks/data',
+      properties: { 'aws.s3.endpoint': endpoint },
+      secrets: { 'aws.s3.access_key': old.keys.access_key, 'aws.s3.secret_key': old.keys.secret_key },
+    },
+    {
+      volume: {
+        name: 'v',
+        location: 's3://starrocks/data',
+        endpoint: old.endpoint,
+        is_default: true,
+        is_up_to_date: false,
+      },
+      mayHaveTables: async () => hasTables,
+    },
+    60_000,
+  );
+
+it('a new endpoint is refused until the last object is copied', async () => {
+  for (const name of ['data/a', 'data/b']) {
+    await expect(moveTo(next.endpoint)).rejects.toThrow(`such as ${name}`);
+    next.write(name, 'rows');
+  }
+  expect(await moveTo(next.endpoint)).toEqual([]);
+});
+
+it('an object that is missing beyond the first page is found', async () => {
+  for (let at = 0; at < 1001; at++) for (const server of [old, next]) server.write(`data/${at}`, '');
+  await expect(moveTo(next.endpoint)).rejects.toThrow('such as data/a');
+});
+
+it('another name for the same server needs no listing of the data, and leaves no object', async () => {
+  const before = old.objects();
+  old.fault = (_, url) => (url.includes('prefix=data%2F&') ? 403 : undefined);
+  expect([await moveTo(old.endpoint.replace('127.0.0.1', '127.0.0.2')), old.objects()]).toEqual([[], before]);
+});
+
+it('an old server that refuses the run blocks only a move of tables to an empty location', async () => {
+  old.fault = () => 403;
+  next.write('data-of-others/a', '');
+  await expect(moveTo(next.endpoint)).rejects.toThrow('has no object there');
+  expect(await moveTo(next.endpoint, false)).toEqual([]);
+  next.write('data/a', 'rows');
+  expect(await moveTo(next.endpoint)).toEqual([expect.stringContaining('did not check that the copy is complete')]);
+});
