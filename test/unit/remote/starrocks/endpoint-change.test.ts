@@ -22,7 +22,7 @@ async function forward(_host: string, port: number) {
 
 const moveTo = (endpoint: string, hasTables = true) =>
   checkDataIsAtEndpoint(
-    { address: '10.0.0.1', forward },
+    { address: '10.0.0.1', forward, clock_skew_ms: 0 },
     {
       location: 's3://starrocks/data',
       properties: { 'aws.s3.endpoint': endpoint },
