@@ -9,6 +9,8 @@ import {
   judgeLoads,
   unreadNodeFacts,
 } from '#compiler/health/health-checks.ts';
+import { holdsFor } from '#compiler/health/storage-modes.ts';
+import { manualWay } from '#compiler/health/way-out.ts';
 
 const GIB = 2 ** 30;
 const read = (value: unknown) => ({ known: true, value });
@@ -59,6 +61,17 @@ const set = (name: string, value: number) => ({
   runningSettingValue: (one: string) => (one === name ? value : defaultHealthSetting(one)),
 });
 const sixSecondsAhead = { clockOffset: read({ ms: 6000, comparedWith: '10.0.0.2' }) };
+
+const score = (value: number) => metrics(['starrocks_fe_max_tablet_compaction_score', value]);
+const missingMounts = (...kinds: string[]) => ({
+  mounts: read({
+    missing: kinds.map(kind => ({ kind, message: `The ${kind} mount is gone.`, advice: manualWay('Mount it.') })),
+    changed: [],
+  }),
+});
+
+/** Facts with this key are judged as those of a cluster on object storage. */
+const ON_OBJECT_STORAGE = { shared_data: {} };
 
 const tablets = (troubles: object, inconsistent = 0) => ({
   tabletTroubles: read({ unreadable: {}, lacking_replica: {}, missing_replicas: {}, in_error_state: {}, ...troubles }),
@@ -176,6 +189,41 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { olderCopyMessages: read(['/data1 is older.']) },
     'warn older-copy',
   ],
+  ['machine', 'that has all its mounts', missingMounts(), ''],
+  ['machine', 'without the disk of a cache', missingMounts('scratch'), 'warn missing-mount'],
+  ['machine', 'without a mounted file', missingMounts('file'), 'fail missing-mount'],
+  ['machine', 'without the disks of a cache and of data', missingMounts('scratch', 'data'), 'fail missing-mount'],
+  [
+    'machine',
+    'with a renewed keystore',
+    { mounts: read({ missing: [], changed: [{ service: 'starrocks-fe', path: '/etc/keystore.p12' }] }) },
+    'warn changed-file',
+  ],
+  ['fe', 'with local disks and a high compaction score', score(5000), ''],
+  ...(
+    [
+      ['fe', 'with the compaction score 100', score(100), ''],
+      ['fe', 'with the compaction score 101', score(101), 'warn compaction'],
+      ['fe', 'with the compaction score 2,001', score(2001), 'fail compaction'],
+      ['fe', 'that delays loads only later', { ...score(400), ...set('lake_ingest_slowdown_threshold', 500) }, ''],
+      [
+        'fe',
+        'that refuses loads at no score',
+        { ...score(5000), ...set('lake_compaction_score_upper_bound', 0) },
+        'warn compaction',
+      ],
+      ['fe', 'whose metrics lack the compaction score', metrics(), 'unknown compaction'],
+      ['be', 'with many versions of a local tablet', versions(5000), ''],
+      ['cluster', 'whose tablets have no replicas', tablets({ lacking_replica: { 'shop.a': 1 } }), ''],
+      ['bucket', 'that answers', { failure: null, untested: null }, ''],
+      ['bucket', 'that refuses', { failure: { message: 'It answers 403.', hint: 'Check the keys.' } }, 'fail bucket'],
+    ] as const
+  ).map(([subject, what, facts, found]): [string, string, object, string] => [
+    subject,
+    `on object storage, ${what}`,
+    { ...facts, ...ON_OBJECT_STORAGE },
+    found,
+  ]),
   ['cluster', 'whose tablets can all be read', tablets({}), ''],
   [
     'cluster',
@@ -220,10 +268,11 @@ const UNREAD = {
   hasFrontend: true,
   clockOffset: NOT_READ,
   olderCopyMessages: NOT_READ,
+  mounts: NOT_READ,
 };
 
 const judge = (subject: string, facts: object) =>
-  judgeHealth(subject as never, { ...UNREAD, ...facts } as never).filter(({ wasNotAsked }) => !wasNotAsked);
+  judgeHealth(subject as never, { ...UNREAD, ...facts } as never, facts).filter(({ wasNotAsked }) => !wasNotAsked);
 
 describe('the health checks', () => {
   it.each(cases.map(([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const))(
@@ -256,9 +305,10 @@ describe('the health checks', () => {
 
   it.each(['fe', 'be', 'machine'] as const)('all say unknown for the %s of which nothing was read', subject => {
     const checks = HEALTH_CHECKS.filter(check => check.subject === subject && check.judge !== undefined);
-    expect(judgeHealth(subject, UNREAD).map(({ level, check }) => `${level} ${check.name}`)).toEqual(
-      checks.map(({ name }) => `unknown ${name}`),
-    );
+    for (const cluster of [{}, ON_OBJECT_STORAGE])
+      expect(judgeHealth(subject, UNREAD, cluster).map(({ level, check }) => `${level} ${check.name}`)).toEqual(
+        checks.filter(({ modes }) => holdsFor(modes, cluster)).map(({ name }) => `unknown ${name}`),
+      );
   });
 
   it('have unique names', () => {

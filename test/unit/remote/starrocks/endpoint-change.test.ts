@@ -49,9 +49,38 @@ it('a new endpoint is refused until the last object is copied', async () => {
   expect(await moveTo(next.endpoint)).toEqual([]);
 });
 
+/** Lists one name on each page. The server's own continuation tokens need a cipher that Node no longer has. */
+function listInPages(server: S3Server, names: readonly string[]): void {
+  server.fault = (_, url) => {
+    const query = new URL(url, server.endpoint).searchParams;
+    if (query.get('prefix') !== 'data/') return undefined;
+
+    const page = Number(query.get('continuation-token'));
+    const more = `<IsTruncated>true</IsTruncated><NextContinuationToken>${page + 1}</NextContinuationToken>`;
+    const body = `<ListBucketResult><Key>${names[page]}</Key>${page + 1 < names.length ? more : ''}</ListBucketResult>`;
+    return { status: 200, body };
+  };
+}
+
 it('an object that is missing beyond the first page is found', async () => {
-  for (let at = 0; at < 1001; at++) for (const server of [old, next]) server.write(`data/${at}`, '');
-  await expect(moveTo(next.endpoint)).rejects.toThrow('such as data/a');
+  listInPages(old, ['data/a', 'data/b', 'data/c']);
+  listInPages(next, ['data/a', 'data/b', 'data/d']);
+  await expect(moveTo(next.endpoint)).rejects.toThrow('such as data/c');
+});
+
+it('a whole copy passes in another order, and without the markers of folders', async () => {
+  listInPages(old, ['data/', 'data/a', 'data/b', 'data/c']);
+  listInPages(next, ['data/c', 'data/extra', 'data/a', 'data/b']);
+  expect(await moveTo(next.endpoint)).toEqual([]);
+});
+
+it('a listing that is cut off does not pass for a whole one', async () => {
+  next.write('data/a', 'rows');
+  old.fault = (_, url) =>
+    url.endsWith('prefix=data%2F&max-keys=1000')
+      ? { status: 200, body: '<ListBucketResult><Key>data/a</Key>' }
+      : undefined;
+  await expect(moveTo(next.endpoint)).rejects.toThrow('answers 200');
 });
 
 it('another name for the same server needs no listing of the data, and leaves no object', async () => {

@@ -127,6 +127,8 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'wrong-clock': story('diagnose', 'D_CLOCK'),
   // The story reads the same stamps, but of nodes that are down.
   'older-copy': story('missing-disks', 'a stale copy of its data'),
+  // Its signal is the answer of a real S3 server.
+  bucket: ['test/e2e/shared-data.sandbox.test.ts', 'fails its health check while the bucket refuses'],
   'missing-replicas': replicas("'missing-replicas', 'bad: marked'"),
   'few-replicas': replicas('name the tables that keep fewer replicas'),
   'replica-error-state': replicas("'replica-error-state', 'in error state'"),
@@ -137,6 +139,9 @@ const CHECKS_NOT_SEEN: Readonly<Record<string, string>> = {
   'fe-crashes': "no story kills a real FE three times: it reads only Docker's count, and the kernel's log",
   'be-crashes': 'the same for a BE',
   'cache-full': 'no story has a real compute node: it reads the same `df` as disk-filling',
+  compaction: 'the score rises only with loads into real compute nodes',
+  'missing-mount': 'no story removes a mount of a real node that runs: it reads only facts of the machine',
+  'changed-file': 'the same for a file that is replaced',
   'disk-broken':
     'it needs a disk that gives EIO, and a higher max_percentage_of_error_disk: a read-only disk stays in use',
 };

@@ -10,7 +10,7 @@ import { atEndpointOf, type VolumeSettings } from './storage-volume.ts';
 /** Says why a run cannot log in to the storage as these settings do, in a clause; null if it can. */
 export function whyRunCannotLogIn(settings: VolumeSettings): string | null {
   const { location, properties, secrets, variables = {} } = settings;
-  if (!location.startsWith('s3://')) return 'starrocks-ha logs in only to S3';
+  if (!location.startsWith('s3://')) return 'this program can log in only to S3';
   if (secrets === null) return `this run needs ${joinWithAnd(Object.values(variables))} for that`;
 
   const usesMachines = Object.entries(properties).some(

@@ -141,7 +141,7 @@ export async function* objectsInStorage(
       return atEitherAddress<{ body: string; token?: string }>(service, settings, options.key, async address => {
         const answer = await sendPatiently(service, {
           method: 'GET',
-          url: new URL(`${address}/${listingQuery(asked, token)}`),
+          url: new URL(`${address}${listingQuery(asked, token)}`),
           keys,
         });
         const continuation = continuationOf(answer);
