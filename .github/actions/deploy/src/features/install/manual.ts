@@ -6,6 +6,8 @@ import backup from '../../../docs/backup.md';
 import backupBucket from '../../../docs/backup-bucket.md';
 import backupContents from '../../../docs/backup-contents.md';
 import beRestarts from '../../../docs/be-restarts.md';
+import boots from '../../../docs/boots.md';
+import catalogs from '../../../docs/catalogs.md';
 import clients from '../../../docs/clients.md';
 import clusterYaml from '../../../docs/cluster-yaml.md';
 import codes from '../../../docs/codes.md';
@@ -78,6 +80,8 @@ const PAGES: Readonly<Record<string, string>> = {
   'backup-contents.md': backupContents,
   'backup.md': backup,
   'be-restarts.md': beRestarts,
+  'boots.md': boots,
+  'catalogs.md': catalogs,
   'clients.md': clients,
   'cluster-yaml.md': clusterYaml,
   'codes-cluster-yaml.md': codesClusterYaml,
