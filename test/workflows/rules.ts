@@ -45,6 +45,7 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'nightly.yml/scope': { permissions: read },
   'nightly.yml/starrocks': { permissions: read },
   'nightly.yml/table': { permissions: withRuns },
+  'nightly.yml/vm': { permissions: read },
   'pull-request.yml/check': { permissions: read },
   'pull-request.yml/plan': { permissions: { ...read, 'pull-requests': 'write' } },
   'pull-request.yml/compile': { permissions: { contents: 'write' } },
