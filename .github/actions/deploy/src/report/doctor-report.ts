@@ -167,6 +167,7 @@ export function proposedFixLines(all: readonly AutoFixableCheck[]): string[] {
     for (const one of result.changes)
       if (one.kind === 'setting') appendTo(settings, `${one.name} = ${one.value}`, host);
     if (result.changes.some(({ kind }) => kind !== 'setting')) appendTo(lines, result.todo, host);
+    if (result.alsoDoes !== undefined) appendTo(lines, result.alsoDoes, host);
   }
   const alike = new Map<string, string[]>();
   for (const [text, hosts] of settings) appendTo(alike, addressRangeText(hosts), text);

@@ -172,6 +172,8 @@ export interface ConditionFix {
    * decides.
    */
   readonly changes?: readonly MachineChange[];
+  /** What `changes` do besides `todo`, worded like it. `doctor --fix` lists this too. */
+  readonly alsoDoes?: string;
 }
 
 /** Returns the way out of a health check as a fix. @param command helps with it */

@@ -41,14 +41,16 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
   if (!isFree && docker.cause !== 'podman')
     return automaticFix(`Start Docker, also at each boot${modulesAdvice(examined)}`, startDocker(examined));
   const { sourcePhrase, changes } = isFree ? installDocker(examined) : { sourcePhrase: '', changes: [] };
-  const outlive =
-    changes.length > 0 && examined.probeAnswer?.machineFacts['docker_conf'] === 'none' ? LIVE_RESTORE : [];
   const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${sourcePhrase}${where(changes)}`;
-  return automaticFix(
-    `Install Docker Engine and the Compose plugin (v2)${how}${outlive.length === 0 ? '' : ', and keep containers running while Docker restarts (live-restore)'}${changes.length === 0 ? '' : modulesAdvice(examined)}`,
-    [...outlive, ...changes],
-  );
+  const todo = `Install Docker Engine and the Compose plugin (v2)${how}${changes.length === 0 ? '' : modulesAdvice(examined)}`;
+
+  const writesSettings = changes.length > 0 && examined.probeAnswer?.machineFacts['docker_conf'] === 'none';
+  return writesSettings
+    ? { ...automaticFix(todo, [...LIVE_RESTORE, ...changes]), alsoDoes: SWITCH_ON_LIVE_RESTORE }
+    : automaticFix(todo, changes);
 }
+
+const SWITCH_ON_LIVE_RESTORE = 'Keep containers running while Docker restarts (live-restore)';
 
 /**
  * Writes a daemon.json that turns on Docker's live-restore. Use it only where that file does not exist yet, because it
@@ -214,7 +216,7 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
       const reload = runCommandChange('systemctl', 'reload', 'docker');
       // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
-        return automaticFix('Keep containers running while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
+        return automaticFix(SWITCH_ON_LIVE_RESTORE, [...LIVE_RESTORE, reload]);
       return {
         todo: 'Write `"live-restore": true` into /etc/docker/daemon.json',
         command: shellCommandOfChanges([reload]),
