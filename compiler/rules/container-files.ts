@@ -111,10 +111,16 @@ function reasonAgainst(name: string, kind: Kind): MessageAndHint | undefined {
   if (beside || isJar || !RESERVED_PATHS.test(target)) return undefined;
   return {
     message: `\`${name}\` would cover what StarRocks or the compiler has there.`,
-    hint: `${target}/`.startsWith(`${starRocksHome('be')}/lib/udf/`)
-      ? 'Choose a path outside /opt/starrocks, and name it in `user_function_dir` under `be_conf`.'
-      : 'Choose a path outside /opt/starrocks, /proc, /sys and /dev. Below `lib` of StarRocks, only a single `.jar` file is allowed.',
+    hint: hintForReservedPath(target, kind),
   };
+}
+
+function hintForReservedPath(target: string, kind: Kind): string {
+  if (`${target}/`.startsWith(`${starRocksHome('be')}/lib/udf/`))
+    return 'Choose a path outside /opt/starrocks, and name it in `user_function_dir` under `be_conf`.';
+  if (`${target}/`.startsWith(`${starRocksHome(kind)}/lib/`))
+    return 'Below `lib`, name each `.jar` file by itself. For other files, choose a path outside /opt/starrocks.';
+  return 'Choose a path outside /opt/starrocks, /proc, /sys and /dev.';
 }
 
 function wrongContent(written: string, name: string): MessageAndHint | undefined {

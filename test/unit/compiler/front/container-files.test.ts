@@ -41,6 +41,15 @@ describe('an extra file in fe_files or be_files', () => {
     expect(texts.get(`hosts/${AT}/files/fe/conf/keystore.p12`)).toBeUndefined();
   });
 
+  it('may be a single jar where StarRocks loads it, and cluster.json names its path on the machine', () => {
+    const [ofFe, ofBe] = ['/opt/starrocks/fe/lib/a.jar', '/opt/starrocks/be/lib/jni-packages/a.jar'];
+    const { clusterJson } = compiled(
+      withLine(`defaults: { fe_files: { ${ofFe}: /srv/a.jar, a.xml: a b }, be_files: { ${ofBe}: /srv/a.jar } }`),
+    );
+    expect(clusterJson.hosts[0]?.fe?.machine_files).toEqual([{ host: '/srv/a.jar', container: ofFe }]);
+    expect(clusterJson.hosts[0]?.be[0]?.machine_files).toEqual([{ host: '/srv/a.jar', container: ofBe }]);
+  });
+
   it('is shared by all BEs of a machine, and its text changes the digest of each', () => {
     const digests = (text: string) => {
       const file = inDefaults('be_files', '/etc/krb5.conf', text).replace(
@@ -58,6 +67,8 @@ describe('an extra file in fe_files or be_files', () => {
     ['/etc/hosts: a b', '8:25 E_FILE_PLACE'],
     ['/opt/starrocks/fe/meta: /data', '8:25 E_FILE_PLACE'],
     ['/opt/starrocks/run/state/fe: /data', '8:25 E_FILE_PLACE'],
+    ['/opt/starrocks/fe/lib: /srv/jars', '8:25 E_FILE_PLACE'],
+    ['/opt/starrocks/fe/meta/a.jar: /srv/a.jar', '8:25 E_FILE_PLACE'],
     ['../fe.conf: a b', '8:25 E_FILE_PLACE'],
     ['a.xml: ""', '8:32 E_FILE_CONTENT'],
     ['a.xml: conf/a.xml', '8:32 E_FILE_CONTENT'],
