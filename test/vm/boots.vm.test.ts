@@ -50,6 +50,7 @@ async function waitsWithoutItsDisk(): Promise<void> {
     expect(text).toContain('that is not mounted');
     expect(text).not.toMatch(/on purpose|Somebody stopped|bug in this tool|bootstrap the cluster/);
   }
+  expect((await command(['diagnose', '--json'])).text).toContain('D_NOT_MOUNTED');
 }
 
 beforeAll(async () => {

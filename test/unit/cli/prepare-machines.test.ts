@@ -1,4 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
+import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
@@ -42,12 +43,33 @@ it('preparing machines lists every change, asks once, and makes the changes afte
   terminal.answers = ['y'];
   expect(await prepareMachines(preparer(), lacking, {})).not.toBeNull();
   expect(terminal.said).toMatch(
-    /Let Docker start at boot\n.*vm\.swappiness = 0\nMake these changes on 1 machine, as root\? /s,
+    /Let Docker start at boot\n.*vm\.swappiness = 0\n.* write \/etc\/sysctl\.d\/90-starrocks\.conf\nMake these changes on 1 machine, as root\? /s,
   );
   expect(made).toEqual([
     { kind: 'run', commandWords: ['systemctl', 'enable', 'docker'] },
     { kind: 'setting', name: 'vm.swappiness', value: '0' },
   ]);
+});
+
+const WITHOUT_DOCKER = { docker: unknownWithCause('not-installed', 'docker is not installed') };
+
+it.each([
+  ['none', true],
+  ['own', false],
+])(
+  "preparing machines with the Docker settings '%s' lists live-restore and its file: %s",
+  async (docker_conf, isListed) => {
+    await prepareMachines(preparer(), machine({ docker_conf }, WITHOUT_DOCKER), { yes: true });
+    const names = ['Install Docker', 'live-restore', '/etc/docker/daemon.json'];
+    expect(names.map(name => terminal.said.includes(name))).toEqual([true, isListed, isListed]);
+    expect(JSON.stringify(made).includes('live-restore')).toBe(isListed);
+  },
+);
+
+it('preparing machines changes nothing on a machine with too little memory for its nodes', async () => {
+  const small = machine({ swappiness: '60' }, { ...WITHOUT_DOCKER, memory_bytes: 2 ** 31 });
+  expect([await prepareMachines(preparer(), small, { yes: true }), made]).toEqual([null, []]);
+  expect(terminal.said).toMatch(/^No machine was prepared\..*need\s+3\.0\s+GiB/s);
 });
 
 it.each(['n', ''])('preparing machines changes nothing after the answer %j', async no => {

@@ -66,6 +66,27 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_NOT_STARTED',
     /error mounting/,
   ],
+  [
+    'a start that has failed without the disk of deploy_dir',
+    BE,
+    {
+      container: { state: 'exited', has_failed_to_start: true },
+      end: { status: 'exited', exit_code: 127, error: 'not a directory' },
+      machine: one => ({ ...one, unmounted_folders: ['/opt/starrocks-ha'] }),
+    },
+    'D_NOT_MOUNTED',
+    /has a disk for \/opt\/starrocks-ha that is not mounted/,
+  ],
+  [
+    'a Docker in which Java cannot start',
+    FE,
+    {
+      log: 'Error: JDK  is not supported, please use JDK version 17 or higher',
+      machine: one => ({ ...one, docker: knownValue({ engine_version: '20.10.3', compose_version: '2.40.0' }) }),
+    },
+    'D_JVM',
+    /JDK +is not supported/,
+  ],
   ['a processor without AVX2', BE, { facts: { avx2: 'no' } }, 'D_NO_AVX2', /has no AVX2/],
   ['an instruction that is not there', BE, cursed('*** SIGILL (@0x2f6b0f1) received by PID 25'), 'D_NO_AVX2', /SIGILL/],
   [

@@ -14,6 +14,7 @@ const TESTS = [
   'test/e2e/wear.lab.test.ts',
   'test/e2e/rejoin.lab.test.ts',
   'test/e2e/recover.lab.test.ts',
+  'test/vm/boots.vm.test.ts',
 ];
 
 /** Why no test does so for the others; causes.test.ts shows each of them its sign all the same. */

@@ -11,27 +11,28 @@ import {
   runMachineChecks,
 } from '#deploy/diagnose/machine-checks.ts';
 import { MACHINE_CONDITIONS } from '#deploy/planner/conditions/all-conditions.ts';
-import { shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
+import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { allServicesOf } from '#deploy/planner/world/placement.ts';
 import { reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
 import {
-  boundToNode,
   checksOf,
   desired,
+  dockerOf,
   examined,
   good,
   type Lack,
   lacking,
   other,
   wellMachine,
+  withExtraNeeds,
   withoutRights,
 } from './examined.ts';
 
 /** Both machines watch the cluster too. */
-const two = boundToNode(cluster([{ tools: '' }, { tools: '' }]));
+const two = withExtraNeeds(cluster([{ tools: '' }, { tools: '' }]));
 
 /** Two new machines: on the first one, all these things are wrong. */
 function machineWith(lacks: readonly Lack[]) {
@@ -196,6 +197,16 @@ describe('in `doctor`, a machine', () => {
     expect(checked.map(({ check }) => check)).toContain('Docker Engine');
   });
 
+  it.each([
+    ['19.03.15', 'warn'],
+    ['20.10.10', 'ok'],
+    ['26.1.5+dfsg1', 'ok'],
+    ['dev', 'unknown'],
+  ])('with Docker %s gets %s for its version', (version, level) => {
+    const checked = checksOf({}, { ...wellMachine(), ...dockerOf(version) });
+    expect(checked.find(({ check }) => check === 'version of Docker')?.level).toBe(level);
+  });
+
   it('passes with a low open-files limit if Docker may raise it', () => {
     const limits = checksOf({ docker_nofile: '1024' }).find(one => one.check === 'limits that Docker may give');
     expect(limits?.level).toBe('ok');
@@ -249,9 +260,10 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
       'sudo apt-get install -y docker.io docker-compose-v2 && sudo systemctl enable --now docker',
     ],
     ['debian 13', 'sudo apt-get install -y docker.io docker-compose docker-cli && sudo systemctl enable --now docker'],
-    ['debian 12', '/linux/debian/gpg && echo'],
+    ['debian 12', "/linux/debian/gpg && printf '%s\\n' 'Types: deb' 'URIs: "],
     ['rocky rhel centos fedora 9.5', '/linux/centos/docker-ce.repo && sudo dnf install -y docker-ce '],
     ['rhel fedora 9.5', '/linux/rhel/docker-ce.repo && sudo dnf install -y docker-ce '],
+    ['rhel fedora 8.7', '/linux/rhel/docker-ce.repo && sudo dnf install -y docker-ce '],
     ['fedora 42', '/linux/fedora/docker-ce.repo && sudo dnf install -y docker-ce '],
     ['amzn fedora 2023', ''],
     ['', ''],
@@ -284,6 +296,17 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
       const line = checks.find(({ check }) => check === 'Docker Engine')?.mend ?? '';
       expect(line.includes(`dnf install -y kernel-modules-extra-${kernel}; sudo systemctl enable`)).toBe(isNeeded);
     }
+  });
+
+  it.each([
+    ['debian 11', {}, 'its release has ended'],
+    ['centos rhel fedora 7', {}, 'its release has ended'],
+    ['rhel fedora 7.9', {}, 'its release has ended'],
+    ['rhel fedora 8.10', { runc_package: 'installed' }, 'conflict with runc'],
+  ])('on "%s" with %j it leaves Docker to a person, and says why', (system, facts, reason) => {
+    const results = evaluateAllMachineConditions(examined({ system, ...facts }, bare));
+    const docker = results.find(({ name }) => name === 'Docker Engine');
+    expect([docker?.todo, docker?.command, docker?.changes]).toEqual([expect.stringContaining(reason), '', undefined]);
   });
 
   it('it leaves an existing Docker daemon.json alone', () => {
@@ -332,6 +355,11 @@ describe('the fix command that `doctor` prints', () => {
       expect([check, shellErrors(mend)]).toEqual([check, '']);
   });
 
+  it('has no line break, which a screen would show as a backslash and an n', () => {
+    const onDebian = lacking.flatMap(([, lack]) => found([lack, { facts: { system: 'debian 12' } }]));
+    expect(onDebian.filter(({ mend }) => mend.includes('\n'))).toEqual([]);
+  });
+
   it.each([
     ['firewalld ', 'sudo firewall-cmd --permanent', 'address=10.0.0.2 port port=9010 protocol=tcp accept', '10.0.0.3'],
     ['ufw ', 'sudo ufw allow proto tcp from 10.0.0.3 to any port 8030,8040,8060,9010,9020,9030,9050,9060 '],
@@ -366,8 +394,12 @@ describe('`doctor --fix`', () => {
 
   it('never reboots, restarts, kills or removes anything', () => {
     const hurts = /\b(reboot|restart|kill|rm|remount|makestep|sshd|prune|purge|remove)\b/;
+    // This script acts only at a boot or shutdown, which boot-units.test.ts shows.
+    const isBootScript = (change: MachineChange) => 'path' in change && change.path.endsWith('/starrocks-ha-nodes');
     const all = lacking.flatMap(([check, { facts, machine }]) =>
-      changesOf(facts ?? {}, { ...wellMachine(), ...machine }).map(change => `${check}: ${JSON.stringify(change)}`),
+      changesOf(facts ?? {}, { ...wellMachine(), ...machine })
+        .filter(change => !isBootScript(change))
+        .map(change => `${check}: ${JSON.stringify(change)}`),
     );
     expect(all.length).toBeGreaterThan(10);
     expect(all.filter(change => hurts.test(change))).toEqual([]);
@@ -383,10 +415,10 @@ describe('`doctor --fix`', () => {
 
   it('opens firewall ports only if the firewall blocks other machines of the cluster', () => {
     const firewall = 'ufw ';
-    const level = (shut_out: string) =>
-      checksOf({ firewall, shut_out }).find(({ check }) => check === 'firewall')?.level;
-    expect([level('yes'), level('no')]).toEqual(['warn', 'ok']);
     const three = cluster([{}, {}, {}]);
+    const level = (shut_out: string, of = three) =>
+      checksOf({ firewall, shut_out }, wellMachine(), of).find(({ check }) => check === 'firewall')?.level;
+    expect([level('yes'), level('no'), level('?', desired)]).toEqual(['warn', 'ok', 'ok']);
     const changes = (facts: Readonly<Record<string, string>>) =>
       evaluateAllMachineConditions(examined(facts, wellMachine(), three)).flatMap(one => one.changes ?? []);
     expect(changes({ firewall, shut_out: 'yes' })).toHaveLength(2);
@@ -414,7 +446,7 @@ describe('`doctor --fix`', () => {
       { kind: 'setting', name: 'vm.overcommit_memory', value: '1' },
     ]);
     expect(shellCommandOfChanges(settings)).toBe(
-      "printf '%s\\n' '' 'vm.swappiness = 0\nvm.overcommit_memory = 1' | sudo tee -a /etc/sysctl.d/90-starrocks.conf && sudo sysctl -p /etc/sysctl.d/90-starrocks.conf",
+      "printf '%s\\n' '' 'vm.swappiness = 0' 'vm.overcommit_memory = 1' | sudo tee -a /etc/sysctl.d/90-starrocks.conf && sudo sysctl -p /etc/sysctl.d/90-starrocks.conf",
     );
   });
 });

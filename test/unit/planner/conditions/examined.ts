@@ -1,17 +1,20 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { checkAsJson, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
+import { currentBootUnitsFact } from '#deploy/planner/conditions/boot-units.ts';
 import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
-/** The same cluster, whose BEs use the memory of one NUMA node. */
-export const boundToNode = (of: ClusterJson): ClusterJson => ({
+const EXTRA_NEEDS = { memory_nodes: '0', machine_files: [{ host: '/srv/a.jar', container: '/opt/a.jar' }] };
+
+/** The same cluster, whose BEs use the memory of one NUMA node, and mount a file of the machine. */
+export const withExtraNeeds = (of: ClusterJson): ClusterJson => ({
   ...of,
-  hosts: of.hosts.map(host => ({ ...host, be: host.be.map(be => ({ ...be, memory_nodes: '0' })) })),
+  hosts: of.hosts.map(host => ({ ...host, be: host.be.map(be => ({ ...be, ...EXTRA_NEEDS })) })),
 });
 
-export const desired = boundToNode(cluster([{}]));
+export const desired = withExtraNeeds(cluster([{}]));
 
 /** What probe.sh says of a machine on which nothing is missing. */
 export const good: Readonly<Record<string, string>> = {
@@ -49,6 +52,7 @@ export const good: Readonly<Record<string, string>> = {
   firewall: '',
   docker_restarts_at_boot: 'enabled',
   live_restore: 'true',
+  boot_units: desired.hosts.map(currentBootUnitsFact).join(),
   docker_space: '82149512 /var/lib/docker',
   docker_nofile: '1048576',
   docker_caps: '000001ffffffffff',
@@ -64,9 +68,14 @@ export const good: Readonly<Record<string, string>> = {
 const GB = 1e9;
 const disk = (path: string) => ({ path, free_bytes: 500 * GB, total_bytes: 1000 * GB, access: 'writable' as const });
 
+export const dockerOf = (engine_version: string, compose_version = '2.40.0'): Pick<ObservedMachine, 'docker'> => ({
+  docker: knownValue({ engine_version, compose_version }),
+});
+
 /** A machine with all that it needs. */
 export const wellMachine = (): ObservedMachine => ({
   ...emptyMachine(),
+  ...dockerOf('28.5.2'),
   disks: ['/opt/starrocks-ha', '/opt/starrocks-ha/data/fe/meta', '/opt/starrocks-ha/data/be-0/storage'].map(disk),
   image_ids_by_reference: { 'starrocks/fe-ubuntu:3.3.18': 'sha256:a', 'starrocks/be-ubuntu:3.3.18': 'sha256:b' },
 });
@@ -128,10 +137,17 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'not installed',
     'docker.io',
   ],
+  ['Compose v2', { machine: dockerOf('28.5.2', '1.29.2') }, ...(['fail', '1.29.2', 'docker-compose-plugin'] as const)],
+  ['version of Docker', { machine: dockerOf('20.10.9+dfsg1') }, 'warn', 'is 20.10.9.', 'Upgrade Docker Engine'],
   [
-    'Compose v2',
-    { machine: { docker: { known: true, value: { engine_version: '28', compose_version: '1.29.2' } } } },
-    ...(['fail', '1.29.2', 'docker-compose-plugin'] as const),
+    'files that containers mount',
+    { machine: { missing_files: ['/srv/a.jar'] } },
+    ...(['fail', 'lacks /srv/a.jar, which starrocks-be mounts', 'Put the file there'] as const),
+  ],
+  [
+    'nodes stop and start with the machine',
+    { facts: { boot_units: 'e3b0c442 not-found not-found inactive' } },
+    ...(['warn', 'lacks the current systemd units', 'Install two systemd units'] as const),
   ],
   ['Docker starts at boot', { facts: { docker_restarts_at_boot: 'disabled' } }, 'warn', 'disabled', 'enable docker'],
   ['containers outlive Docker', { facts: { live_restore: 'false' } }, 'warn', 'stop with Docker', 'live-restore'],
@@ -293,7 +309,10 @@ export function examined(
     host,
     machine,
     fleet,
-    probeAnswer: { machineFacts: { ...good, ...facts }, connectResultsByTarget: {} },
+    probeAnswer: {
+      machineFacts: { ...good, boot_units: currentBootUnitsFact(host), ...facts },
+      connectResultsByTarget: {},
+    },
     files,
   };
 }
