@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
@@ -5,7 +6,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { codeOf, manualPage, shBlock } from '../check/examples.ts';
 import { query } from '../faults/ask.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
-import { Sandbox } from '../sandbox/sandbox.ts';
+import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { BUCKET_KEYS, PASSWORD, typeInTerminal } from './manual-terminal.ts';
 
 /* A person pastes those blocks of the manual that the story `manual` leaves out, because no output follows them. */
@@ -113,6 +114,40 @@ it('the search for slow queries shows them, and no other queries', async () => {
 it('the restarts take the nodes that they name', async () => {
   expect(await restartedBy(shBlock('repair.md', 'it hangs'))).toEqual(['be1']);
   expect(await restartedBy(shBlock('be-restarts.md', 'restart'))).toEqual(['be0', 'be1', 'be2']);
+});
+
+/** The machines of a sandbox share this computer's folders, so each keeps such files in its home. */
+const inHomes = (commands: string): string => commands.replace(/\/srv\/jars|\/etc\/starrocks/g, '~/files');
+const fileOn = (host: SandboxHost, name: string): string => join(sandbox.folder, 'hosts', host.address, 'files', name);
+
+it('a driver reaches all machines, byte for byte', async () => {
+  const driver = randomBytes(300_000);
+  writeFileSync(inRepository('driver.jar'), driver);
+  await paste(`${inHomes(shBlock('catalogs.md', 'driver.jar'))}rm driver.jar`);
+  expect(sandbox.hosts.map(host => readFileSync(fileOn(host, 'driver.jar')).equals(driver))).toEqual([
+    true,
+    true,
+    true,
+  ]);
+});
+
+it('a changed keystore is a warning, until the renewal has restarted the FEs', async () => {
+  const host = sandbox.host(2);
+  const keystore = fileOn(host, 'keystore.p12');
+  const entry = `address: ${host.address},`;
+  const yaml = readFileSync(inRepository('cluster.yaml'), 'utf8');
+  writeFileSync(keystore, 'first');
+  writeFileSync(inRepository('cluster.yaml'), yaml.replace(entry, `${entry} fe_files: { keystore.p12: ${keystore} },`));
+  await paste('starrocks-ha deploy');
+
+  writeFileSync(keystore, 'second');
+  expect(await paste('starrocks-ha status')).toContain('changed after the start of starrocks-fe');
+  expect(await restartedBy('starrocks-ha deploy')).toEqual([]);
+
+  const renewal = `printf renewed >keystore.p12\n${inHomes(shBlock('settings.md', 'keystore.p12'))}rm keystore.p12`;
+  expect(await restartedBy(renewal)).toEqual(['fe0', 'fe1', 'fe2']);
+  expect(readFileSync(keystore, 'utf8')).toBe('renewed');
+  expect(await paste('starrocks-ha status')).not.toContain('changed after');
 });
 
 it('a drill restarts all nodes', async () => {
