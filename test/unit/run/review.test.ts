@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findClusters } from '#compiler/command/find-clusters.ts';
@@ -102,9 +102,10 @@ describe('the plan comment on a pull request', () => {
 
   it("announces a new cluster if the sample is replaced, but not if a real cluster had the sample's addresses", async () => {
     const own = yaml(three).replaceAll('192.168.1.', '192.0.2.');
+    mkdirSync('.github/workflows', { recursive: true });
+    writeFileSync('.github/workflows/deploy.yml', 'known-hosts: /etc/ssh/ssh_known_hosts');
     const sample = commit(yaml(three));
     expect((await reviewed(commit(own), sample)).headline).toMatch(/^bootstraps the cluster/);
-    mkdirSync('.github');
     writeFileSync('.github/known_hosts', `192.168.1.10 ${keyPair().public}\n`);
     const real = commit(yaml(three));
     expect((await reviewed(commit(own), real)).markdown).toMatch(/FOUNDING.*metadata is on 192.168.1.10/);
@@ -190,7 +191,7 @@ describe('the plan comment on a pull request', () => {
   });
 
   it('warns about changed trusted host keys, even if nothing else changes', async () => {
-    const keys = ['192.168.1.10', '192.168.1.11'].map(name => {
+    const keys = ['192.168.1.10', '192.168.1.10'].map(name => {
       const [type = '', base64 = ''] = keyPair().public.trim().split(' ');
       return {
         line: `${name} ${type} ${base64}\n`,
@@ -216,18 +217,6 @@ describe('the plan comment on a pull request', () => {
       ),
       expect.stringContaining(`> The deploy would no longer trust the host keys ${escapeMarkdown(old.shown)}.`),
     ]);
-  });
-
-  it('warns about a new machine that is missing from known_hosts, unless the repository has no such file', async () => {
-    const elsewhere = commit(yaml(three));
-    expect((await reviewed(commit(yaml([...three, added])), elsewhere)).markdown).not.toContain('No host key');
-    mkdirSync(join(project.folder, '.github'));
-    const key = keyPair().public.trim().split(' ').slice(0, 2).join(' ');
-    writeFileSync(join(project.folder, input.knownHostsFile), three.map(name => `${name} ${key}\n`).join(''));
-    const opened = commit(yaml(three));
-    expect((await reviewed(commit(yaml([...three, added])), opened)).markdown).toContain(
-      `> No host key of ${added} is known here, so a deploy cannot log in there`,
-    );
   });
 
   it.each<[string, string, (opened: string) => string]>([
@@ -280,5 +269,77 @@ describe('the plan comment on a pull request', () => {
       hint: '',
     };
     expect(await buildFailedReviewComment(problem, input, event(git('rev-parse', 'HEAD'), ''))).toBeNull();
+  });
+});
+
+describe('the host keys of a pull request', () => {
+  const key = keyPair().public.trim().split(' ').slice(0, 2).join(' ');
+  const own = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+  const four = [...own, '10.0.0.4'];
+  const cluster = (hosts: readonly string[], more = '') =>
+    `cluster: a\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nhosts: [${hosts.join(', ')}]\n${more}\n`;
+  const withFourth = (keys: string) => cluster([...own, `{ address: 10.0.0.4, ${keys} }`]);
+
+  /** cluster.yaml, or null without a cluster, and the names in known_hosts. */
+  type Side = readonly [text: string | null, trusted: readonly string[]];
+
+  function commitSide([text, trusted]: Side): string {
+    mkdirSync('.github/workflows', { recursive: true });
+    rmSync(input.knownHostsFile, { force: true });
+    if (trusted.length > 0) writeFileSync(input.knownHostsFile, trusted.map(name => `${name} ${key}\n`).join(''));
+    if (text !== null) project.compile(text);
+    project.commit('a change');
+    return git('rev-parse', 'HEAD');
+  }
+
+  function reviewedSides(base: Side, head: Side, workflow = '') {
+    const opened = commitSide(base);
+    writeFileSync('.github/workflows/own.yml', workflow);
+    return reviewed(commitSide(head), opened);
+  }
+
+  it.each<[string, string, Side, Side]>([
+    ['a new machine', '10.0.0.4', [cluster(own), own], [cluster(four), own]],
+    ['another SSH port', '[10.0.0.4]:2222', [cluster(four), four], [withFourth('ssh: { port: 2222 }'), four]],
+    ['a new bastion', 'gate', [cluster(own), own], [cluster(own, 'defaults: { ssh: { bastion: gate } }'), own]],
+    ['a machine back from maintenance', '10.0.0.4', [withFourth('maintenance: true'), own], [cluster(four), own]],
+    ['a deleted known_hosts', own.join(', '), [cluster(own), own], [cluster(own), []]],
+    ['a new cluster', own.join(', '), [null, []], [cluster(own), []]],
+    ['the machines that replace the sample', own.join(', '), [yaml(three), []], [cluster(own), []]],
+    ['a new machine beside the first keys', '10.0.0.4', [cluster(own), []], [cluster(four), own]],
+    ['a new machine beside an older gap', '10.0.0.4', [cluster(own), own.slice(1)], [cluster(four), own.slice(1)]],
+  ])('are missed for %s', async (_what, names, base, head) => {
+    const { problems, headline, markdown } = await reviewedSides(base, head);
+    expect(problems).toMatchObject([{ code: 'E_HOST_KEY_UNKNOWN', hint: expect.stringContaining('trust') }]);
+    expect(headline).toBe(`would be refused: No host key of ${names} is in cluster.yaml or .github/known_hosts`);
+    expect(markdown).toContain('## ❌');
+  });
+
+  it.each<[string, Side, Side]>([
+    ['a new machine in known_hosts', [cluster(own), own], [cluster(four), four]],
+    ['a new machine with `host_key`', [cluster(own), own], [withFourth(`ssh: { host_key: "${key}" }`), own]],
+    ['a machine that leaves with its key', [cluster(four), four], [cluster(own), own]],
+    ['a cluster that never had keys in the repository', [cluster(own), []], [cluster(four), []]],
+    ['the sample cluster', [null, []], [yaml(three), []]],
+    ['a change beside an older gap', [cluster(four), own], [cluster(four, others), own]],
+  ])('are not missed for %s', async (_what, base, head) => {
+    const { problems, markdown } = await reviewedSides(base, head);
+    expect(problems).toEqual([]);
+    expect(markdown).not.toContain('No host key');
+  });
+
+  it.each([
+    ['writes the file from a secret', '  - run: echo "$KEYS" >> .github/known_hosts', 'warning'],
+    ['passes another file', '    known-hosts: /etc/ssh/starrocks', 'warning'],
+    ['passes the file that the review reads', '    known-hosts: ".github/known_hosts"', 'refusal'],
+    ['names the file in a comment', '# The keys are in .github/known_hosts.', 'refusal'],
+  ])('that are missing, if a workflow %s (%s), get a %s', async (_what, workflow, outcome) => {
+    const { problems, markdown } = await reviewedSides([cluster(own), own], [cluster(four), own], workflow);
+    const isWarned = markdown.includes('The deploy fails unless own.yml supplies each key.');
+    expect([isWarned, problems.length]).toEqual(outcome === 'warning' ? [true, 0] : [false, 1]);
+  });
+
+  it('may be repaired if known_hosts is broken at the base', async () => {
+    expect((await reviewedSides([cluster(own), ['@broken a b']], [cluster(own), own])).problems).toEqual([]);
   });
 });

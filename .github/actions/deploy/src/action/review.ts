@@ -4,10 +4,10 @@ import { setClusterOfCommands, spellCommand } from '#compiler/diagnostics/comman
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { DeployError, nullOnDeployError, type Problem } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
-import { untrustedHostNames } from '../diagnose/host-keys.ts';
 import { findPrivilegedChanges } from '../features/install/privileged-changes.ts';
 import { isNewerProgramVersion } from '../features/install/program-version.ts';
 import { versionClaimedBy } from '../features/install/published-program.ts';
+import { withRefusal } from '../planner/review/review.ts';
 import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import {
   type CommentUpsertResult,
@@ -26,7 +26,6 @@ import {
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readFromTop } from '../remote/repository/privileged-files.ts';
 import { optionsThatNameCluster } from '../remote/repository/repository-clusters.ts';
-import { parseKnownHosts } from '../remote/ssh/known-hosts.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
@@ -49,6 +48,7 @@ import {
   setOutputs,
   stepInput,
 } from './job.ts';
+import { checkHostKeysOfChange } from './missing-host-keys.ts';
 import { baseOfPullRequest, type PullRequestEvent, readPullRequestEvent } from './pull-request-event.ts';
 
 /** Shows what a pull request would do, without a login to any machine. */
@@ -187,20 +187,18 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
   const base = await baseOfPullRequest(input.baseCommit, event);
   const { privileged = NO_PRIVILEGED_CHANGES, clusterFile, ...paths } = input;
   const isPrecompiled = input.bringsNewerProgram === true && (await isReadable(input.generatedFolder));
-  const { found, head, before, keys, isStale, forgery } = await reviewChangesSinceCommit(base, {
+  const { isStale, forgery, ...change } = await reviewChangesSinceCommit(base, {
     ...paths,
     ...(!isPrecompiled && { clusterFile }),
   });
+  const hostKeys = checkHostKeysOfChange(change, input.knownHostsFile);
+  const found = hostKeys.refusal === null ? change.found : withRefusal(change.found, hostKeys.refusal);
   // Another program compiles to other files, and the check asks that one.
   const needsCompile = isStale && forgery === null && privileged.program === null;
   const warned = [
     ...(forgery === null ? [] : [`${forgery.message} ${forgery.hint}`]),
     ...(needsCompile ? [staleWarning(input, event, env)] : []),
-    ...withoutKey(
-      untrustedHostNames(head, parseKnownHosts(keys.after)),
-      before === null ? [] : untrustedHostNames(before, parseKnownHosts(keys.before)),
-      input.knownHostsFile,
-    ),
+    ...hostKeys.warnings,
   ];
   const context = {
     commit: event.headCommit || (env['GITHUB_SHA'] ?? ''),
@@ -287,18 +285,6 @@ export async function buildFailedReviewComment(
   });
   return { hiddenMarker: planCommentMarker(cluster), markdown, pullNumber, commit, deservesNewComment: true };
 }
-
-/**
- * Warns of machines whose host key is unknown, because a deploy cannot log in there.
- * @param before the machines without a host key at the base commit. If there are any, no warning is given, because the
- * keys are evidently kept outside the repository.
- */
-const withoutKey = (now: readonly string[], before: readonly string[], knownHosts: string): string[] =>
-  now.length === 0 || before.length > 0
-    ? []
-    : [
-        `No host key of ${now.join(', ')} is known here, so a deploy cannot log in there: run ${spellCommand('trust')} and commit ${knownHosts}.`,
-      ];
 
 const staleWarning = (
   { clusterFile, generatedFolder }: ReviewInput,

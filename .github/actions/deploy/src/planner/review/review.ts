@@ -254,6 +254,12 @@ function withSettings(world: World, { head, baseTextsByPath, headTextsByPath }: 
   };
 }
 
+/** Adds a reason for a refusal that the compiled files do not show. */
+export function withRefusal(review: Review, problem: Problem): Review {
+  const problems = [...review.problems, problem];
+  return { ...review, headline: refused(problems), changesNothing: false, problems };
+}
+
 const refused = ([first, ...others]: readonly Problem[]): string =>
   `would be refused: ${first?.message.replace(/\.$/, '')}${others.length === 0 ? '' : `, and ${others.length} more`}`;
 

@@ -156,12 +156,17 @@ async function* declaredStatesUpTo(
  * A real cluster at the sample's addresses has host keys.
  */
 function replacesSample(base: ClusterJson, head: ClusterJson, keys: { before: string; after: string }): boolean {
-  const hasKeys = ({ hosts }: ClusterJson, text: string): boolean =>
-    hosts.some(({ ssh }) => ssh.host_key !== null) || text.trim() !== '';
-  const isSample = base.hosts.map(({ address }) => address).join() === SAMPLE_MACHINES.join();
-  if (!isSample || hasKeys(base, keys.before)) return false;
-  return hasKeys(head, keys.after) || head.hosts.every(({ address }) => !SAMPLE_MACHINES.includes(address));
+  if (!isSampleCluster(base) || hasHostKeys(base, keys.before)) return false;
+  return hasHostKeys(head, keys.after) || head.hosts.every(({ address }) => !SAMPLE_MACHINES.includes(address));
 }
+
+/** Whether a cluster has exactly the machines of this project's own cluster.yaml. */
+export const isSampleCluster = ({ hosts }: ClusterJson): boolean =>
+  hosts.map(({ address }) => address).join() === SAMPLE_MACHINES.join();
+
+/** Whether the repository holds any host key, in cluster.yaml or in the text of its known_hosts file. */
+export const hasHostKeys = ({ hosts }: ClusterJson, knownHosts: string): boolean =>
+  hosts.some(({ ssh }) => ssh.host_key !== null) || knownHosts.trim() !== '';
 
 /** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
 async function readBaseTree(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
