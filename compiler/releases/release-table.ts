@@ -185,3 +185,15 @@ export const seriesOf = (release: string): string => release.split('.').slice(0,
 /** Returns the entry of `RELEASE_SERIES` for a release's minor version, such as 4.1; undefined if there is none. */
 export const findReleaseSeries = (release: string): ReleaseSeries | undefined =>
   RELEASE_SERIES.find(({ name }) => name === seriesOf(release));
+
+/**
+ * Returns the two series around a release whose own series StarRocks has left out, such as 3.5 and 4.0 for 3.6.0. Returns
+ * null for a known series, and for one that is older or newer than the whole table.
+ */
+export function seriesAroundGap(release: string): readonly [older: ReleaseSeries, newer: ReleaseSeries] | null {
+  if (findReleaseSeries(release) !== undefined) return null;
+
+  const older = RELEASE_SERIES.findLast(({ newestPatch }) => isAtLeast(release, newestPatch));
+  const newer = RELEASE_SERIES.find(({ newestPatch }) => isAtLeast(newestPatch, release));
+  return older === undefined || newer === undefined ? null : [older, newer];
+}

@@ -27,11 +27,28 @@ export function directVersionChangeObstacle(kind: 'fe' | 'be', from: string, to:
   if (!areNeighbours(seriesOf(from), seriesOf(to))) {
     return {
       why: 'StarRocks goes from one minor release to the next, and leaves none out',
-      advice: `Write a release of the series ${up ? 'after' : 'before'} ${seriesOf(from)}, deploy, and continue from there.`,
+      advice: firstStepAdvice(kind, from, to),
     };
   }
   if (up) return startTooLow(from, to);
   return kind === 'be' ? null : (manualDowngrade(from, to) ?? belowFloor(from, to));
+}
+
+/** Names the release to install first on a way that crosses several series. */
+function firstStepAdvice(kind: 'fe' | 'be', from: string, to: string): string {
+  const direction = compareReleases(from, to);
+  const next = RELEASE_SERIES.find(
+    ({ name, newestPatch }) =>
+      name !== seriesOf(from) &&
+      areNeighbours(seriesOf(from), name) &&
+      compareReleases(from, newestPatch) === direction,
+  );
+  if (next === undefined)
+    return `Write a release of the series ${direction < 0 ? 'after' : 'before'} ${seriesOf(from)}, deploy, and continue from there.`;
+
+  // The first step may have a condition of its own, which a person must meet first.
+  const obstacle = directVersionChangeObstacle(kind, from, next.newestPatch);
+  return obstacle?.advice ?? `Write ${next.newestPatch}, deploy, and continue from there.`;
 }
 
 function areNeighbours(one: string, other: string): boolean {

@@ -7,6 +7,8 @@ import {
   isAtLeast,
   OLDEST_TESTED_SERIES,
   RECOMMENDED_RELEASE,
+  seriesAroundGap,
+  seriesOf,
   UNUSABLE_RELEASES,
 } from '../releases/release-table.ts';
 import { type ClusterValues, topLevelSchemas } from '../schema/cluster-yaml.ts';
@@ -50,6 +52,18 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
   if (match === null || value !== meant) {
     const hint = match === null ? `Write three numbers, for example \`${releaseLike(value)}\`.` : `Write \`${meant}\`.`;
     return [{ code: 'E_VERSION', at, message: `\`${value}\` is not a StarRocks version.`, hint }];
+  }
+  const gap = seriesAroundGap(value);
+  if (gap !== null) {
+    const [older, newer] = gap;
+    return [
+      {
+        code: 'E_VERSION',
+        at,
+        message: `There is no StarRocks ${seriesOf(value)}: the series after ${older.name} is ${newer.name}.`,
+        hint: `Write \`${older.newestPatch}\` or \`${newer.newestPatch}\`.`,
+      },
+    ];
   }
   const unusable = UNUSABLE_RELEASES.get(value);
   if (unusable !== undefined) {

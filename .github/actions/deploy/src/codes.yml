@@ -719,7 +719,7 @@ cluster-yaml:
       means: "The key does not take this value."
       do: "Write what the hint proposes."
     E_VERSION:
-      means: "The text is not an exact release."
+      means: "The text is not an exact release, or its series does not exist."
       do: "Write three numbers, such as `4.1.8`."
     E_VERSION_WITHDRAWN:
       means: "StarRocks has withdrawn this release."

@@ -73,6 +73,7 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
   ['a withdrawn release', withVersion('3.3.10'), '2:23 E_VERSION_WITHDRAWN'],
   ['a release whose images are broken', withVersion('4.1.0'), '2:23 E_VERSION_WITHDRAWN'],
+  ['a series that never existed', withVersion('3.6.0'), '2:23 E_VERSION'],
   ['an old release', withVersion('2.5.22'), '2:23 W_VERSION_UNTRIED'],
   ['a word as version', withVersion('three'), '2:23 E_VERSION'],
   ['an image without a tag', withLine('images: { fe: starrocks/fe-ubuntu }'), '8:15 E_IMAGE'],

@@ -8,6 +8,7 @@ import {
   RELEASE_SERIES,
   releaseOfImage,
   releaseWithoutBuild,
+  seriesAroundGap,
   seriesOf,
   UNUSABLE_RELEASES,
   UPGRADE_PREREQUISITES,
@@ -103,6 +104,19 @@ describe('a direct change of the StarRocks version', () => {
     expect(directVersionChangeObstacle('fe', from, to)?.why).toContain(why);
   });
 
+  it.each([
+    ['3.5.21', '4.1.8', 'Write 4.0.18, deploy'],
+    ['3.3.22', '4.2.0', 'Write 3.4.10, deploy'],
+    ['4.1.8', '3.5.21', 'Write 4.0.18, deploy'],
+    ['4.1.8', '4.3.0', 'Write 4.2.0, deploy'],
+    ['4.3.0', '4.1.8', 'Write 4.2.0, deploy'],
+    ['3.4.9', '4.0.18', 'Write 3.4.10 or a later release of 3.4'],
+    ['4.2.0', '4.0.18', 'Write 4.1.9 or a later release of 4.1'],
+    ['4.2.0', '4.4.0', 'Write a release of the series after 4.2'],
+  ])('that skips a series from %s to %s names a first step that is allowed', (from, to, advice) => {
+    expect(directVersionChangeObstacle('fe', from, to)?.advice).toContain(advice);
+  });
+
   it("is allowed for a BE below the FE's downgrade limit, which concerns only metadata", () => {
     expect(directVersionChangeObstacle('be', '4.2.0', '4.1.8')).toBeNull();
     expect(directVersionChangeObstacle('be', '4.2.0', '4.0.16')).not.toBeNull();
@@ -134,4 +148,16 @@ describe('the advice about the StarRocks version', () => {
     expect(downgradeWarning('4.0.16', '4.1.8')).toBeNull();
     expect(downgradeWarning('4.0.16', '3.5.20')).toBeNull();
   });
+});
+
+it.each([
+  ['3.6.0', ['3.5', '4.0']],
+  ['3.10.2-rc01', ['3.5', '4.0']],
+  ['2.6.0', ['2.5', '3.0']],
+  ['3.5.99', undefined],
+  ['2.4.5', undefined],
+  ['4.3.0', undefined],
+  ['5.0.0', undefined],
+])('only a series inside the table can be one that never existed: %s', (release, around) => {
+  expect(seriesAroundGap(release)?.map(({ name }) => name)).toEqual(around);
 });
