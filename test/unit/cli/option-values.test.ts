@@ -49,6 +49,10 @@ describe('a command-line option', () => {
     [['backup', '--databases', 'sales,', 'hr'], "only commas into an option's list"],
     [['deploy', '--reason', 'no', 'space'], 'Put a text with spaces in quotes'],
     [['restore', 'sales', 'hr', '--dry-run'], 'Run `restore` once for each'],
+    [['restart', '192.0.2.1'], 'write `restart --hosts 192.0.2.1`'],
+    [['stop', '--reason', 'disk', '192.0.2.1,192.0.2.2', '192.0.2.3'], '`stop --hosts 192.0.2.1,192.0.2.2,192.0.2.3`'],
+    [['logs', 'db1', '--since', '1h'], 'write `logs --hosts ADDRESS`'],
+    [['restart', '--hosts', '192.0.2.1', '192.0.2.2'], "only commas into an option's list"],
     [['backup', '—dry-run'], 'An option begins with two hyphens'],
     [['status', '--json', 'true'], 'A switch takes no value'],
     [['backup', '--dry-run=true'], 'A switch takes no value'],
@@ -64,6 +68,32 @@ describe('a command-line option', () => {
     expect(() => parsed('deploy', '--reason', '--dry-run')).toThrow('--reason has no value: --dry-run follows it.');
   });
 });
+
+/** Returns what the parser prints about words that it refuses. */
+function usageError(...words: readonly string[]): string {
+  const program = programOf(COMMANDS);
+  let printed = '';
+  for (const command of [program, ...program.commands])
+    command.exitOverride().configureOutput({ writeErr: text => (printed += text) });
+  expect(() => program.parse([...words], { from: 'user' })).toThrow();
+  return printed;
+}
+
+it('an address after a verb leads to --hosts if, and only if, the help of that verb lists the option', () => {
+  const verbs = programOf(COMMANDS).commands.filter(command => command.registeredArguments.length === 0);
+  const advised = verbs.filter(verb => usageError(verb.name(), '192.0.2.1').includes('--hosts 192.0.2.1'));
+  const listing = verbs.filter(verb => /^ {2}--hosts /m.test(verb.helpInformation()));
+  expect(advised.map(verb => verb.name())).toEqual(listing.map(verb => verb.name()));
+  expect(advised.map(verb => verb.name())).toEqual(expect.arrayContaining(['restart', 'drop', 'reboot', 'status']));
+});
+
+it.each([['upgrade'], ['upgrade', '4.1.8', '--yes'], ['downgrade', '4.1.7']])(
+  '`%s` leads to starrocks.version, and to no command with a similar name',
+  (...words) => {
+    expect(usageError(...words)).toContain('set `starrocks.version` in cluster.yaml');
+    expect(usageError(...words)).not.toMatch(/migrate|update/);
+  },
+);
 
 it.each(COMMANDS.map(({ name }) => name))('`%s` takes --yes', name => {
   const command = programOf(COMMANDS).commands.find(one => one.name() === name);

@@ -24,7 +24,7 @@ import {
 import { addCommand, type CommandDefinition, GROUP_HEADINGS, readOptionsByKind, runAndSetExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
 import { checkVersionForCommand } from './other-version.ts';
-import { usageErrorHint } from './usage-error-hint.ts';
+import { withUsageHint } from './usage-error-hint.ts';
 
 /** Runs the command that the arguments of this process name, and sets the exit code. */
 export async function runCommandLine(): Promise<void> {
@@ -51,7 +51,7 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
-    .configureOutput({ outputError: (text, write) => write(text + usageErrorHint(text, program)) })
+    .configureOutput({ outputError: (text, write) => write(withUsageHint(text, program)) })
     .addHelpCommand(
       new Command('help')
         .argument('[command]')
