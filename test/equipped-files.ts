@@ -15,7 +15,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'run/{failed-logins,forwarding}',
   // They start this program, npm or git many times.
   'action/{action,compile-branch,privileged-changes}',
-  'cli/{choose-clusters,cli,laptop,npm-flags}',
+  'cli/{choose-clusters,cli,commands/import-options,laptop,npm-flags}',
   'compiler/back/{format-command,known-ports,main,merges}',
   'features/install/launcher',
   'remote/repository/{base-digests,deployed-history}',

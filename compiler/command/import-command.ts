@@ -9,7 +9,7 @@ import { quoteCommand } from '../diagnostics/command-text.ts';
 import { abbreviateList, plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
 import { importTopology, isInventoryOrTopologyText } from '../import/import-topology.ts';
-import type { ImportFailure, ImportSuccess } from '../import/write.ts';
+import type { ImportFailure, ImportOverrides, ImportSuccess } from '../import/write.ts';
 import { decodeText } from '../source/decode.ts';
 import {
   CompilerUserError,
@@ -31,18 +31,17 @@ export interface ImportOptions extends ImportOutputOptions {
   readonly version?: string;
 }
 
-function runImport(files: readonly string[], { version, ...target }: ImportOptions): number {
+function runImport(files: readonly string[], options: ImportOptions, overrides: ImportOverrides): number {
   if (files.length === 0)
     throw new CompilerUserError('Name the app.env of each host, or a running cluster with --from ADDRESS.');
-  const release = version ?? null;
   const [first = ''] = files;
-  if (files.length === 1 && isTopologyFile(first)) return importYaml(first, release, target);
+  if (files.length === 1 && isTopologyFile(first)) return importYaml(first, options, overrides);
   const hosts = files.map(findAppEnv).map(readHostEnv);
-  const imported = importEnvFiles(hosts, release);
+  const imported = importEnvFiles(hosts, options.version ?? null, overrides);
   const others = hosts.flatMap(({ appEnv, serviceEnvs }) => unusedBeside(appEnv.file, serviceEnvs));
   if (imported.clusterYaml === null) throw refusalOf(imported, [...imported.problems, ...others]);
-  refuseToOverwriteClusterFile(target);
-  writeImportedFile({ ...imported, notes: [...imported.notes, ...others] }, target);
+  refuseToOverwriteClusterFile(options);
+  writeImportedFile({ ...imported, notes: [...imported.notes, ...others] }, options);
   return 0;
 }
 
@@ -59,8 +58,8 @@ const isTopologyFile = (file: string): boolean =>
 
 const textOf = (file: string): string => decodeText(readFileOrThrowWithHint(file, 'Name a topology or an inventory.'));
 
-function importYaml(file: string, release: string | null, target: ImportOutputOptions): number {
-  const found = importTopology(textOf(file), release, target.out);
+function importYaml(file: string, { version, ...target }: ImportOptions, overrides: ImportOverrides): number {
+  const found = importTopology(textOf(file), version ?? null, target.out, overrides);
   if (found.clusterYaml === null)
     throw refusalOf(
       found,
@@ -161,5 +160,5 @@ function unusedBeside(app: string, services: HostEnvFiles['serviceEnvs']): strin
   return [`${dirname(app)}: not read: ${abbreviateList(names, 8)}.`];
 }
 
-export const importFiles = (files: string[], options: ImportOptions): number =>
-  runCompilerCommand(() => runImport(files, options));
+export const importFiles = (files: string[], options: ImportOptions, overrides: ImportOverrides): number =>
+  runCompilerCommand(() => runImport(files, options, overrides));

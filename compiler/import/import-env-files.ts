@@ -5,7 +5,7 @@ import { knownConfKeys } from '../releases/known-settings.ts';
 import { isReservedEnvName } from '../rules/environment.ts';
 import { normalizeToAscii, ZERO_WIDTH_CHARACTERS } from '../source/file-characters.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
-import { type ImportResult, type ImportSourceByNodeKind, writeClusterYaml } from './write.ts';
+import { type ImportOverrides, type ImportResult, type ImportSourceByNodeKind, writeClusterYaml } from './write.ts';
 
 /** An env file of KEY=value lines. */
 interface EnvFile {
@@ -198,7 +198,11 @@ const title = (version: string | null): string =>
  * @param version the release that runs there, or null if nobody named it
  * @returns the text, or a problem for every contradiction and gap, with the files and the values
  */
-export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string | null = null): ImportResult {
+export function importEnvFiles(
+  hosts: readonly HostEnvFiles[],
+  version: string | null = null,
+  overrides: ImportOverrides = {},
+): ImportResult {
   const problems: string[] = [];
   const machines = hosts.map(host => machineOf(host, problems));
   const conf = machines.find(({ appEnv }) => isConfFileText(appEnv));
@@ -224,7 +228,7 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
     origins: originsOf(machine),
   }));
   if (master === undefined || problems.length > 0) return { clusterYaml: null, problems: [...new Set(problems)] };
-  return writeClusterYaml({
+  const cluster = {
     headerComment: title(version),
     name,
     version,
@@ -238,7 +242,8 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
       ...(fe === null ? [] : describeUnimportedLines(fe, new Set([...usedKeys.fe, ...Object.keys(fe_env)]))),
       ...be.flatMap(file => describeUnimportedLines(file, new Set([...usedKeys.be, ...Object.keys(be_env)]))),
     ]),
-  });
+  };
+  return writeClusterYaml(cluster, overrides);
 }
 
 const isConfFileText = ({ values }: EnvFile): boolean =>

@@ -23,7 +23,7 @@ import {
   isFeRole,
   nodeKindOfRole,
 } from './server.ts';
-import { type ImportedCluster, type ImportResult, writeClusterYaml } from './write.ts';
+import { type ImportedCluster, type ImportOverrides, type ImportResult, writeClusterYaml } from './write.ts';
 
 /** Whether the text is a topology or an inventory rather than an env file. */
 export const isInventoryOrTopologyText = (text: string): boolean =>
@@ -34,12 +34,17 @@ export const isInventoryOrTopologyText = (text: string): boolean =>
  * StarRocks), into a cluster.yaml.
  * @param out the path of the cluster file to write; it appears only in hints
  */
-export function importTopology(text: string, version: string | null, out = 'cluster.yaml'): ImportResult {
+export function importTopology(
+  text: string,
+  version: string | null,
+  out = 'cluster.yaml',
+  overrides: ImportOverrides = {},
+): ImportResult {
   try {
     const ledger = new ImportedKeyTracker();
     const read = parseInventoryOrTopology(text, ledger, out);
     const found = describeCluster(read instanceof AnsibleInventory ? serversOfInventory(read) : read, ledger);
-    return writeClusterYaml({ ...found, headerComment: TITLE, version, notes: ledger.sentences() });
+    return writeClusterYaml({ ...found, headerComment: TITLE, version, notes: ledger.sentences() }, overrides);
   } catch (error) {
     if (error instanceof ImportError) return { clusterYaml: null, problems: [error.message] };
     throw error;
@@ -212,7 +217,6 @@ class HostEntryBuilder {
     });
   }
 
-  /** Returns the SSH settings that differ from root on port 22. */
   private login(): PlainMapping {
     const own = this.servers.flatMap(({ settings }) => settings.filter(({ machine }) => machine !== null));
     const all = [...own, ...this.servers.flatMap(({ settings }) => settings)].filter(({ isConfLine }) => !isConfLine);
@@ -226,7 +230,7 @@ class HostEntryBuilder {
       SSH_KEY_SYNONYMS.sudo,
       text => isRoot || parseAsSchemaValue(text, SSH.sudo) === true || undefined,
     );
-    return { ...(isRoot ? {} : { user, sudo: true }), ...(port === 22 ? {} : { port }) };
+    return { user, port };
   }
 
   private only(kind: string, [first, second]: readonly ImportedServer[]): ImportedServer | undefined {

@@ -40,6 +40,13 @@ export interface ImportedCluster {
   readonly notes: readonly string[];
 }
 
+/** Values from the command line. They win over those of the source. */
+export interface ImportOverrides {
+  readonly name?: string | undefined;
+  readonly sshUser?: string | undefined;
+  readonly sshPort?: number | undefined;
+}
+
 export interface ImportSuccess {
   /** A cluster.yaml that compiles. */
   readonly clusterYaml: string;
@@ -65,11 +72,22 @@ export type ImportResult = ImportSuccess | ImportFailure;
  * Renders an imported cluster as cluster.yaml, and checks that the text compiles. An optional setting that the compiler
  * refuses is left out and listed in the notes.
  */
-export const writeClusterYaml = (found: ImportedCluster): ImportResult =>
+export const writeClusterYaml = (found: ImportedCluster, overrides: ImportOverrides = {}): ImportResult =>
   writeUntilItCompiles(
-    found,
-    found.hosts.map(({ entry }) => withSecretsAsVariables(entry)),
+    { ...found, name: overrides.name ?? found.name },
+    found.hosts.map(({ entry }) => withSecretsAsVariables(withSshLogin(entry, overrides))),
   );
+
+function withSshLogin(entry: PlainMapping, { sshUser, sshPort }: ImportOverrides): PlainMapping {
+  const { user = 'root', port = 22 } = asPlainMapping(entry['ssh']);
+  return { ...entry, ssh: sshLoginKeys(sshUser ?? user, sshPort ?? port) };
+}
+
+/** Returns the keys of `ssh` that differ from root on port 22. Any other user needs sudo. */
+const sshLoginKeys = (user: unknown, port: unknown): PlainMapping => ({
+  ...(user !== 'root' && { user, sudo: true }),
+  ...(port !== 22 && { port }),
+});
 
 function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMapping[]): ImportResult {
   const replication = replicationOf(found, entries);

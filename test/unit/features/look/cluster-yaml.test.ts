@@ -372,3 +372,7 @@ test("import leaves out an FE's ulimit that would keep the BE beside it from sta
   expect(notes).toContainEqual(expect.stringMatching(/^Not imported: ulimits\.nofile of 10\.0\.0\.11\. /));
   expect(errors(clusterYaml)).toEqual([]);
 });
+
+test('an imported cluster gets the name that the person has chosen', () => {
+  expect(body(importRunningCluster(cluster(3), {}, null, 'analytics').clusterYaml)).toMatch(/^cluster: analytics\n/);
+});

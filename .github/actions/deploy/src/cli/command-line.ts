@@ -183,7 +183,7 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusterSe
 }
 
 /**
- * Returns the cluster that `--cluster` or `--cluster-name` names, and sets `--cluster` back to its default if it named one.
+ * Returns the cluster that `--cluster` or `--cluster-name` names, and moves a name from the first option to the second.
  * A path into `clusters/` names that cluster too. Otherwise its file would be paired with the generated/ at the top.
  * @throws DeployError E_INPUT if the two options name different clusters
  */
@@ -206,6 +206,7 @@ function takeClusterName(command: Command, top: string): string | undefined {
       hint: 'Keep one of the two.',
     });
   command.setOptionValueWithSource('cluster', defaultFile, 'default');
+  command.setOptionValueWithSource('clusterName', name, 'implied');
   return name;
 }
 

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import type { Command } from 'commander';
 import { CompilerUserError } from '#compiler/command/command-io.ts';
 import {
   type ImportOptions,
@@ -17,6 +18,7 @@ import type { CommandDefinition } from '../command.ts';
 import { addHostKeys, readProjectAndUserKnownHosts, scanAndConfirmHostKeys } from '../host-keys.ts';
 import { NEW_MACHINE_SSH_TIMEOUT_S } from '../new-cluster.ts';
 import { addSqlAndSshLoginOptions } from '../options.ts';
+import { printNotice } from '../output.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 import { fetchHostKeyAsUser } from '../user-routes.ts';
 import { inspectCluster, type LookOptions } from './look.ts';
@@ -45,14 +47,39 @@ export const IMPORT_COMMAND: CommandDefinition = {
         .option('--force', 'overwrite an existing file')
         .option('--yes', 'do not ask about unknown host keys, and trust none of them'),
     ).option('--from <address>', 'a running cluster instead of files: ADDRESS or ADDRESS:QUERY_PORT of an FE'),
-  run: (files: string[], options: ImportFromOptions) =>
-    options.from === undefined ? importFiles(files, options) : importFrom(files, options),
+  run: importCluster,
 };
 
 interface ImportFromOptions extends ImportOptions, LookOptions {
   /** The address of an FE of the running cluster to import. */
   readonly from?: string;
   readonly yes?: boolean;
+  /** The name that `--cluster` or `--cluster-name` gives. */
+  readonly clusterName?: string;
+}
+
+function importCluster(files: string[], options: ImportFromOptions, command: Command): number | Promise<number> {
+  const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+  for (const option of command.options) {
+    const reason = whyOptionHasNoEffect(option.name(), options);
+    if (reason !== null && isTyped(option.attributeName()))
+      printNotice(`warning: ${option.long} has no effect ${reason}.`);
+  }
+
+  if (options.from !== undefined) return importFrom(files, options);
+  // The default of an option must not replace the login in a topology or an inventory.
+  return importFiles(files, options, {
+    name: options.clusterName,
+    sshUser: isTyped('sshUser') ? options.sshUser : undefined,
+    sshPort: isTyped('sshPort') ? options.sshPort : undefined,
+  });
+}
+
+function whyOptionHasNoEffect(name: string, { from, ssh }: ImportFromOptions): string | null {
+  const isForSshLogin = name === 'known-hosts' || name === 'identity';
+  if (from === undefined) return isForSshLogin || name === 'user' || name === 'no-ssh' ? 'without --from' : null;
+  if (name === 'version') return 'with --from, which asks StarRocks for its release';
+  return isForSshLogin && !ssh ? 'with --no-ssh' : null;
 }
 
 /**
@@ -60,7 +87,7 @@ interface ImportFromOptions extends ImportOptions, LookOptions {
  * @throws DeployError E_IMPORT if the file exists, or if env files are named too
  */
 async function importFrom(files: readonly string[], options: ImportFromOptions): Promise<number> {
-  const { from = '', ssh, sshUser: user, sshPort: port } = options;
+  const { from = '', clusterName, sshUser: user, sshPort: port } = options;
   if (files.length > 0) throw refused('Name env files, or a running cluster with --from, and not both.');
   try {
     refuseToOverwriteClusterFile(options);
@@ -70,7 +97,7 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
   const { cluster, machines } = await inspectCluster(from, options, addresses =>
     confirmUnknownHostKeys(addresses, options),
   );
-  const written = importRunningCluster(cluster, machines, ssh ? { user, port } : null);
+  const written = importRunningCluster(cluster, machines, { user, port }, clusterName);
   writeImportedFile(written, options);
   const { clusterYaml } = written;
   // Compile the imported file and print the warnings now: a running cluster may have settings that the compiler flags.

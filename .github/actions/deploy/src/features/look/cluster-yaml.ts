@@ -6,7 +6,7 @@ import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { addressKind, isMachineAddress } from '#compiler/rules/addresses.ts';
 import { holdsSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
 import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
-import type { DefaultsYamlInput, HostYamlInput, SharedDataYamlInput } from '#compiler/schema/cluster-yaml.ts';
+import type { HostYamlInput, SharedDataYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import { DeployError } from '../../base/error.ts';
 import { leaderRow, renameHostSql } from '../../planner/world/member-rows.ts';
 import type { FrontendRow } from '../../planner/world/status-rows.ts';
@@ -16,7 +16,7 @@ import { addressRangeText } from '../../report/addresses.ts';
 import { hostsByRelease, membersByMachine } from '../../report/machine-states.ts';
 import { importedHostEntry } from './host-entry.ts';
 
-/** The SSH user and port with which the machines were inspected. */
+/** The SSH user and port of all machines. */
 export interface SshUserAndPort {
   readonly user: string;
   readonly port: number;
@@ -25,13 +25,15 @@ export interface SshUserAndPort {
 /**
  * Returns a cluster.yaml that describes a cluster as it runs now. Values that could not be read are not guessed; the
  * result has a note about each of them.
- * @param ssh null if the machines were not inspected over SSH
+ * @param ssh null for root on port 22
+ * @param name the name of the cluster, which StarRocks does not know
  * @throws DeployError E_NOT_IMPORTED for a cluster that cluster.yaml cannot describe
  */
 export function importRunningCluster(
   cluster: ClusterSurvey,
   machines: InventoryByAddress,
   ssh: SshUserAndPort | null,
+  name?: string,
 ): ImportSuccess {
   refuseUnsupportedCluster(cluster);
   const notes = new Set<string>();
@@ -49,7 +51,6 @@ export function importRunningCluster(
   });
   noteUnseen(cluster, machines, addNote);
   const storage = sharedDataEntry(cluster, addNote);
-  const access = ssh === null ? {} : sshDefaults(ssh);
   const otherKeys = {
     shared_data: storage ?? undefined,
     ...imagesOf(machines, release, addNote),
@@ -57,6 +58,7 @@ export function importRunningCluster(
   };
   const imported = writeClusterYaml({
     headerComment: `Imported from the cluster at ${cluster.answering_fe}.`,
+    name,
     version: release,
     hasPassword: cluster.user === 'root' && !cluster.logs_in_without_password,
     master_host: founderAddress(cluster),
@@ -64,7 +66,7 @@ export function importRunningCluster(
     fe_ports: portsOfFes(cluster),
     otherKeys,
     hosts: entries.map(entry => ({
-      entry: { ...(storage === null ? entry : asSharedDataHost(entry)), ...access },
+      entry: { ...(storage === null ? entry : asSharedDataHost(entry)), ssh },
       origins: { fe: 'SHOW FRONTENDS', be: 'SHOW BACKENDS', cn: 'SHOW COMPUTE NODES' },
     })),
     notes: [...notes],
@@ -173,11 +175,6 @@ function portsOfFes({ frontends }: ClusterSurvey): ImportedCluster['fe_ports'] {
   };
   return Object.fromEntries(fePortNames.filter(name => is[name] > 0).map(name => [name, is[name]]));
 }
-
-const sshDefaults = ({ user, port }: SshUserAndPort): Pick<DefaultsYamlInput, 'ssh'> => {
-  const ssh = { ...(user === 'root' ? {} : { user, sudo: true }), ...(port === 22 ? {} : { port }) };
-  return Object.keys(ssh).length === 0 ? {} : { ssh };
-};
 
 const reachedMachines = (machines: InventoryByAddress): MachineInventory[] =>
   Object.values(machines).flatMap(one => (one.known ? [one.value] : []));
