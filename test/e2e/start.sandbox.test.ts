@@ -136,12 +136,15 @@ describe('npm start', () => {
     await program.says('-u root\n');
     const client = await createConnection({ host: '127.0.0.31', port: 9030, user: 'root' });
     const [rows] = await client.query('SHOW FRONTENDS');
+    await expect(client.query('SHOW DATABASES')).rejects.toThrow('this StarRocks is simulated');
     client.destroy();
     expect(rows).toHaveLength(4);
-    const advice = program.said.split('\n').filter(line => /^ {2}(export|npm run) /.test(line));
-    expect(advice).toHaveLength(3);
+    const advice = program.said.split('\n').filter(line => /^ {2}(cd|npm run) /.test(line));
+    expect(advice.slice(1)).toEqual(['  npm run status', '  npm run compile', '  npm run deploy']);
+    const ownCluster = readFileSync('generated/cluster.json', 'utf8');
     const followed = await $({ quiet: true, nothrow: true, env: environment() })`sh -ec ${advice.join('\n')}`;
     expect([followed.exitCode, followed.stdout]).toEqual([0, expect.stringContaining('4 FEs and 4 BEs')]);
+    expect(readFileSync('generated/cluster.json', 'utf8')).toBe(ownCluster);
     expect(left()).not.toEqual([]);
     program.signal('SIGINT');
     await program.ended;

@@ -317,6 +317,7 @@ export class Sandbox {
         STARROCKS_LOCALHOST: address,
         STANDIN_NODE: process.execPath,
         ...PACE,
+        STANDIN_SAYS_SIMULATED: '1',
         ...(typeof env === 'function' ? env(address) : env),
       }),
       started: pid => appendFileSync(this.#pids, `${pid}\n`),

@@ -2,11 +2,15 @@
  * `npm start`: a cluster of three hosts on this machine, deployed by the real engine, then a fourth one.
  * `npm start -- --keep` leaves it up until Ctrl-C.
  */
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { styleText } from 'node:util';
 import { Command } from 'commander';
 import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '#deploy/base/error.ts';
+import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { nodeTable } from '#deploy/report/node-table.ts';
 import { problemText } from '#deploy/report/note-renderers.ts';
 import { createLiveProgressView, createLogProgressView, type ProgressView } from '#deploy/report/progress.ts';
@@ -91,17 +95,31 @@ async function play(sandbox: Sandbox, project: Project): Promise<void> {
   write(nodeTable('backends', report.backends, room()));
 }
 
+/** Gives the sandbox's folder the npm scripts of a repository. They run there, so they never see the clone's cluster. */
+function writeNpmScripts(project: Project): void {
+  const clone = resolve(import.meta.dirname, '../..');
+  const sources = ['compiler/run.mjs', '.github/actions/deploy/src/main.ts'].map(path => join(clone, path));
+  const call = `SSH_PRIVATE_KEY="$(cat ${shellLine([project.keepKey()])})" ${shellLine(['node', ...sources])}`;
+  const named = COMMANDS.filter(({ npmScriptDocs }) => npmScriptDocs !== undefined);
+  const scripts = { ...Object.fromEntries(named.map(({ name }) => [name, `${call} ${name}`])), repair: call };
+  writeFileSync(join(project.folder, 'package.json'), `${JSON.stringify({ private: true, scripts }, null, 2)}\n`);
+}
+
 async function hold(sandbox: Sandbox, project: Project, port: number): Promise<void> {
+  writeNpmScripts(project);
   heading('The sandbox stays up until you press Ctrl-C.');
   const [host] = sandbox.hosts;
-  write(`cluster.yaml and generated/ are in ${project.folder}
-Change cluster.yaml there, then, in this folder, in another terminal:
-  export SSH_PRIVATE_KEY="$(cat ${project.folder}/key)"
-  npm run compile -- --cluster ${project.folder}/cluster.yaml --out ${project.generated}
-  npm run deploy -- --cluster ${project.folder}/cluster.yaml --generated ${project.generated}
-A MySQL client reaches the cluster with: mysql -h ${host?.address} -P ${port} -u root
+  write(`In another terminal, go to its folder:
+  cd ${shellLine([project.folder])}
+  npm run status
+Change cluster.yaml there, then:
+  npm run compile
+  npm run deploy
+StarRocks is simulated: it answers SHOW FRONTENDS and SHOW BACKENDS, but runs
+no queries. A MySQL client reaches it with:
+  mysql -h ${host?.address} -P ${port} -u root
 `);
-  await new Promise<void>(resolve => process.once('SIGINT', () => resolve()).once('SIGTERM', () => resolve()));
+  await new Promise<void>(done => process.once('SIGINT', () => done()).once('SIGTERM', () => done()));
 }
 
 async function main(): Promise<void> {
@@ -128,7 +146,6 @@ async function main(): Promise<void> {
     await play(sandbox, project);
     if (keep) {
       process.removeListener('SIGINT', end).removeListener('SIGTERM', end);
-      project.keepKey();
       await hold(sandbox, project, port);
     }
   } finally {

@@ -135,10 +135,19 @@ export function parse(sql: string, release: string): Statement {
   try {
     return parseStatement(sql.replace(/^(\s*--.*\n)+/, ''), release);
   } catch (error) {
-    if (error instanceof SyntaxProblem) throw new SqlError(error.message);
+    if (error instanceof SyntaxProblem) throw new SqlError(error.message + UNKNOWN_STATEMENT_NOTE);
     throw error;
   }
 }
+
+/**
+ * The stand-in cannot tell a typo from a statement that it has never learnt. Where people type, it says so after
+ * StarRocks' own text, which the program reads.
+ */
+const UNKNOWN_STATEMENT_NOTE =
+  process.env['STANDIN_SAYS_SIMULATED'] === undefined
+    ? ''
+    : ' Your statement may be right: this StarRocks is simulated. It knows only the statements that starrocks-ha sends, such as SHOW FRONTENDS and SHOW BACKENDS.';
 
 function nodesOf(statement: Statement): readonly string[] {
   if ('nodes' in statement) return statement.nodes;
