@@ -65,28 +65,30 @@ it('environment values such as True, 007 and 1e3 are kept exactly as written', (
 });
 
 describe('an ambiguous or malformed value is refused', () => {
-  it.each<[keyof typeof places, string]>([
-    ['truth', 'maybe'],
-    ['truth', '2'],
-    ['number', '2.5'],
-    ['seconds', '5x'],
-    ['seconds', '0.5s'],
-    ['size', '64'],
-    ['size', '64,5G'],
-    ['share', '80'],
-    ['share', '1'],
-    ['version', '4.1'],
-    ['address', '192.168.1.10:2222'],
-    ['address', '192.168.1'],
-    ['address', '192.168.1.1O'],
-    ['address', 'root@192.168.1.10'],
-    ['SSH server', '192.168.12'],
-    ['name of a variable', 's3cr3t'],
-    ['bastion', 'none'],
-    ['bastion', 'yes'],
-    ['path', '~/starrocks'],
-  ])('%s: %s', (place, form) => {
-    expect(meaningOf(places[place]?.(form) ?? '').errors).not.toEqual([]);
+  it.each<[place: keyof typeof places, form: string, codes: string, reason: string]>([
+    ['truth', 'maybe', 'E_TYPE', 'not the text `maybe`'],
+    ['truth', '2', 'E_TYPE', '`true` or `false`, not the number 2'],
+    ['number', '2.5', 'E_TYPE', 'a whole number, not the number 2.5'],
+    ['seconds', '5x', 'E_TYPE', 'not the text `5x`'],
+    ['seconds', '0.5s', 'E_TYPE', 'whole seconds'],
+    ['size', '64', 'E_TYPE', '`M`, `G` or `T`'],
+    ['size', '64,5G', 'E_TYPE E_UNKNOWN_KEY', 'has no key `5G`'],
+    ['share', '80', 'E_TYPE', 'a percentage'],
+    ['share', '1', 'E_TYPE', 'a percentage'],
+    ['version', '4.1', 'E_VERSION', 'Write three numbers'],
+    ['address', '192.168.1.10:2222', 'E_ADDRESS', 'contains a port'],
+    ['address', '192.168.1', 'E_ADDRESS', 'is not an IPv4 address'],
+    ['address', '192.168.1.1O', 'E_ADDRESS', 'letters that look like digits'],
+    ['address', 'root@192.168.1.10', 'E_ADDRESS', 'contains a user name'],
+    ['SSH server', '192.168.12', 'E_ADDRESS', 'is not an IPv4 address'],
+    ['name of a variable', 's3cr3t', 'E_PASSWORD', 'looks like the secret itself'],
+    ['bastion', 'none', 'E_TYPE', 'Delete it.'],
+    ['bastion', 'yes', 'E_TYPE', 'is a mapping, not the text `yes`'],
+    ['path', '~/starrocks', 'E_STORAGE_FOLDER', 'must be an absolute path'],
+  ])('%s: %s, with %s', (place, form, codes, reason) => {
+    const { errors } = meaningOf(places[place]?.(form) ?? '');
+    expect(errors.map(({ code }) => code).join(' ')).toBe(codes);
+    expect(errors.map(({ message, hint }) => `${message} ${hint}`).join(' ')).toContain(reason);
   });
 });
 
