@@ -92,7 +92,7 @@ describe('the cluster.yaml of a deploy', () => {
     );
     expect(await refused()).toMatchSnapshot({
       code: 'E_INVALID_CLUSTER',
-      message: expect.stringMatching(/^~\/cluster\.yaml:4:\d+: .*192\.0\.2\.300.* \(and \d+ more\)$/),
+      message: expect.stringMatching(/^~\/cluster\.yaml:4:\d+: E_ADDRESS .*192\.0\.2\.300.* \(and \d+ more\)$/),
     });
   });
 });

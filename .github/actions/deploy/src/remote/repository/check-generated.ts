@@ -87,7 +87,7 @@ export const stalePaths = ({ differences }: GeneratedFolderDiff): string[] =>
 export function invalidClusterError({ diagnostics }: GeneratedFolderDiff): DeployError {
   const [first, ...more] = diagnostics
     .filter(({ severity }) => severity === 'error')
-    .map(({ file, line, column, message }) => `${file}:${line}:${column}: ${message}`);
+    .map(({ file, line, column, code, message }) => `${file}:${line}:${column}: ${code} ${message}`);
   return new DeployError({
     code: 'E_INVALID_CLUSTER',
     message: `${first}${more.length > 0 ? ` (and ${more.length} more)` : ''}`,
