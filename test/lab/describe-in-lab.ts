@@ -1,4 +1,4 @@
-import { afterEach, describe, vi } from 'vitest';
+import { afterAll, afterEach, describe, vi } from 'vitest';
 import { describeUnless } from '../left-out.ts';
 import { labAvailable } from './available.ts';
 import { keepDiagnosis } from './evidence.ts';
@@ -11,8 +11,14 @@ const availability = await labAvailable();
 /** Declares a suite that needs real hosts. */
 export const describeInLab = (name: string, tests: () => void): void =>
   describeUnless(availability.ok ? null : availability.why, name, () => {
-    afterEach(({ task }) => (task.result?.state === 'fail' ? keepDiagnosis() : undefined));
+    let hasRunTest = false;
+    afterEach(async ({ task }) => {
+      hasRunTest = true;
+      if (task.result?.state === 'fail') await keepDiagnosis();
+    });
     tests();
+    // A failed `beforeAll` skips all tests. The last `afterAll` runs first, while the machines still exist.
+    afterAll(() => (hasRunTest ? undefined : keepDiagnosis()));
   });
 
 /**

@@ -18,7 +18,8 @@ interface WatchedProject {
 }
 
 const folder = process.env[EVIDENCE_VARIABLE];
-let last: { readonly project: WatchedProject; readonly report: RunReport } | undefined;
+/** The newest run. It has no report while it runs, which it still does when a test has timed out. */
+let last: { readonly project: WatchedProject; readonly report?: RunReport } | undefined;
 let isDiagnosed = false;
 
 function keep(name: string, text: string): void {
@@ -34,6 +35,7 @@ export async function watchRun(
 ): Promise<RunReport> {
   if (folder === undefined) return run(() => undefined);
 
+  last = { project };
   let doing = 'connecting';
   const timer = setInterval(() => process.stderr.write(`   … ${doing}\n`), 30_000);
   const report = await run(({ host, service, activity }) => {
@@ -50,13 +52,14 @@ export async function keepDiagnosis(): Promise<void> {
 
   const textOf = (report: RunReport): string => renderRunAsPlainText(report, 'never');
   const { project, report } = last;
-  keep('last-run.txt', textOf(report));
+  if (report !== undefined) keep('last-run.txt', textOf(report));
   const diagnosis = await project.run('diagnose').catch(String);
   keep('diagnosis.txt', typeof diagnosis === 'string' ? diagnosis : textOf(diagnosis));
 
-  const { diagnoses } = typeof diagnosis === 'string' ? report : diagnosis;
+  const diagnoses = (typeof diagnosis === 'string' ? report : diagnosis)?.diagnoses ?? [];
   const causes = diagnoses.slice(0, 3).map(({ node, code, seen }) => `${node} ${code}: ${seen}`);
-  keep(CAUSE_FILE, [...causes, ...report.problems.flatMap(({ detail = [] }) => detail).slice(0, 30)].join('\n'));
+  const lastLines = report?.problems.flatMap(({ detail = [] }) => detail).slice(0, 30) ?? [];
+  keep(CAUSE_FILE, [...causes, ...lastLines].join('\n'));
 }
 
 /** Keeps the ends of the nodes' logs, before the lab removes its machines. */

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { playStories } from '../real/play-stories.ts';
 import { limitMinutesOf, storiesOfShard } from '../real/shards.ts';
 import { fileOf } from '../real/stories.ts';
-import { resultLines } from '../real/trial.ts';
+import { resultLines, whyDiskIsTooSmall } from '../real/trial.ts';
 
 let folder: string;
 
@@ -86,3 +86,12 @@ it("a trial's result tells the step that has failed from those that could not ru
     'After 7 min: failed: upgrade: no leader',
   ]);
 });
+
+it.each([
+  [40, 100, 4, null],
+  [30, 100, 4, 'has 30 GB free, and needs about 33 GB'],
+  [40, 1000, 0, 'has 40 GB free, and needs about 58 GB'],
+  [200, 10_000, 4, null],
+])('the trial judges a disk with %i of %i GB free, before %i images: %s', (bavail, blocks, images, why) =>
+  expect(whyDiskIsTooSmall({ bavail, blocks, bsize: 1e9 }, images)).toBe(why),
+);

@@ -1,8 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { VERSION } from '#deploy/base/version.ts';
 import type { TestedFile } from '../reporter.ts';
 
@@ -17,7 +18,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const table = (): string[] =>
   execFileSync(process.execPath, ['.ci/story-table.mjs', folder], { encoding: 'utf8' }).trim().split('\n').slice(2);
 
-function reported(job: string, release: string, tested: Readonly<Record<string, readonly string[]>>): void {
+function reported(job: string, release: string, tested: Readonly<Record<string, readonly string[]>>, more = {}): void {
   const files = Object.entries(tested).map(
     ([story, complaints]): TestedFile => ({
       name: story && `test/e2e/${story}.lab.test.ts`,
@@ -34,6 +35,7 @@ function reported(job: string, release: string, tested: Readonly<Record<string, 
     required,
     leftOut: ['release'],
     why: 'no next release',
+    ...more,
   };
   mkdirSync(join(folder, job));
   writeFileSync(join(folder, job, 'about.json'), JSON.stringify(about));
@@ -51,6 +53,40 @@ it('the nightly table joins the shards of each release, with the first cause of 
     '| life | ✅ 2 min | ❌ grows: no &#124; leader |',
     '| release | ➖ no next release | ➖ no next release |',
   ]);
+});
+
+it('a story that has never passed gets a table of its own', () => {
+  reported(
+    'a',
+    '4.1.8',
+    { first: [], lake: ['failed: no leader'] },
+    { stories: ['first', 'lake'], unproven: ['lake'] },
+  );
+  expect(table().filter(line => /^(?:#|\| (?:first|lake))/.test(line))).toEqual([
+    '| first | ✅ 2 min |',
+    '### Never passed before, and not needed for a release',
+    '| lake | ❌ no leader |',
+  ]);
+});
+
+it('no release waits for the story on object storage, but for the others of the recommended release', () => {
+  writeFileSync(join(folder, 'docker'), `#!/bin/sh\necho 'no such manifest' >&2\nexit 1\n`, { mode: 0o755 });
+  const words = ['compiler/run.mjs', 'test/real/main.ts', '--release', RECOMMENDED_RELEASE, '--report', folder];
+  spawnSync(process.execPath, words, { env: { PATH: `${folder}:${process.env['PATH']}` } });
+
+  const { stories, required } = JSON.parse(readFileSync(join(folder, 'about.json'), 'utf8'));
+  expect([stories.includes('object-storage'), required.includes('object-storage'), required.includes('first')]).toEqual(
+    [true, false, true],
+  );
+});
+
+it.each([
+  ['--help', 0, 'stdout'],
+  ['--no-such-option', 1, 'stderr'],
+] as const)('`test:real %s` prints the usage without a stack trace, and exits with %i', (option, code, stream) => {
+  const result = spawnSync(process.execPath, ['compiler/run.mjs', 'test/real/main.ts', option], { encoding: 'utf8' });
+  expect([result.status, result[stream]]).toEqual([code, expect.stringContaining('trial [--object-storage]')]);
+  expect(result.stderr).not.toMatch(/^\s+at /m);
 });
 
 it.each<[string, Readonly<Record<string, readonly string[]>> | null, number]>([
