@@ -162,10 +162,11 @@ function connections(cluster: Cluster): string {
   const { addresses, port, http_port, description } = clientEndpoints(cluster);
   const [first = master_host] = addresses;
   const several = addresses.slice(0, 3).map(address => hostPort(address, port));
+  const node = cluster.shared_data === null ? 'BE' : 'compute node';
   const load =
     firstProxy(cluster) === undefined
-      ? { way: 'the FE redirects to a BE, so the client must reach both', curl: 'curl --location-trusted' }
-      : { way: 'HAProxy passes it on to a BE', curl: 'curl' };
+      ? { way: `the FE redirects to a ${node}, so the client must reach both`, curl: 'curl --location-trusted' }
+      : { way: `HAProxy passes it on to a ${node}`, curl: 'curl' };
   return `${description}
 
 MySQL client:

@@ -51,6 +51,8 @@ const AUTHORS: Readonly<Record<BackendBlacklistEntry['addedBy'], string>> = {
 };
 
 function hintFor(node: BeNode, by: BackendBlacklistEntry['addedBy']): string {
+  if (by === 'run' && isComputeNode(node))
+    return 'Unless that run still works, deploy: until then, it gets no queries.';
   if (by === 'run') return 'Unless that run still works, deploy: until then, writes fail if one more BE stops.';
   if (by === 'starrocks')
     return 'StarRocks removes the entry when the FE reaches all its ports again. If it stays, check the network between them.';

@@ -72,7 +72,9 @@ const rowsOf = ({ cluster }: World): ReadonlyMap<string, string> =>
     cluster.known
       ? [
           ...cluster.value.frontends.map(row => [`FE ${memberEndpoint(row)}`, describeFrontendRow(row)] as const),
-          ...cluster.value.backends.map(row => [`BE ${memberEndpoint(row)}`, describeBackendRow(row)] as const),
+          ...cluster.value.backends.map(
+            row => [`${nodeKindOfMember(row)} ${memberEndpoint(row)}`, describeBackendRow(row)] as const,
+          ),
         ]
       : [],
   );
@@ -83,8 +85,13 @@ const rowsOf = ({ cluster }: World): ReadonlyMap<string, string> =>
 const describeFrontendRow = ({ role, version }: FrontendRow): string =>
   listed([role === 'OBSERVER' ? 'observer' : 'follower', release(version)]);
 
-const describeBackendRow = ({ version, location, system_decommissioned }: BackendRow): string =>
-  listed(['backend', release(version), location, system_decommissioned ? 'drained' : null]);
+const describeBackendRow = ({ version, location, system_decommissioned, is_compute_node }: BackendRow): string =>
+  listed([
+    is_compute_node === true ? null : 'backend',
+    release(version),
+    location,
+    system_decommissioned ? 'drained' : null,
+  ]);
 
 /** Strips the build's commit from the version that StarRocks shows, because a plan knows only the release. */
 const release = (version: string | null): string | null => (version === null ? null : releaseWithoutBuild(version));

@@ -34,7 +34,7 @@ import {
   seemsToServe,
   unmountedStorageFolders,
 } from './node-state.ts';
-import { serviceStateFolder } from './placement.ts';
+import { nodeNounOf, serviceStateFolder } from './placement.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from './refusal.ts';
 import { isMachineSilent } from './silent-machine.ts';
 
@@ -169,7 +169,7 @@ export const ADD_MACHINE_FOR_DRAIN = way`If the other BEs are too few for a tabl
 
 /** For a run that has not looked what holds the drain. `explainDrain` is for one that has. */
 export function adviceForDrain(node: BeNode): Advice {
-  if (holdsNoTablets(node)) return way`${DEPLOY} again: that removes the BE.`;
+  if (holdsNoTablets(node)) return way`${DEPLOY} again: that removes the ${nodeNounOf(node.service.name)}.`;
   const works = seemsToServe(node);
   return anyOf(
     {

@@ -99,8 +99,8 @@ const sqlOperations = {
     nameInErrors: 'cancelling the drain of the BE',
     worldAfter: (world, node) => updateBackendRow(world, node, { system_decommissioned: false }),
   }),
-  addToBlacklist: blacklistChange('blacklisting the BE', id => ({ backend_id: id, automatic: false })),
-  removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
+  addToBlacklist: blacklistChange('blacklisting the node', id => ({ backend_id: id, automatic: false })),
+  removeFromBlacklist: blacklistChange('ending the blacklisting of the node', () => null),
   /** Waits a limited time for the running loads to end, because a load keeps using the BEs that it began with. */
   awaitLoads: kind({ nameInErrors: 'waiting for running loads', worldAfter: world => world }),
   pauseLoads: kind<OnLoads>({
