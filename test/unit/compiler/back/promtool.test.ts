@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import type { Cluster } from '#compiler/model/cluster.ts';
 import { healthAlertRules } from '#compiler/monitoring/alerts.ts';
 import { MONITORING_PATHS, standaloneMonitoringFiles } from '#compiler/monitoring/standalone-files.ts';
 import { cluster } from './sample.ts';
@@ -81,7 +82,38 @@ interface Case {
   readonly alert: string | null;
   /** The last minute at which it does not fire yet, and the first at which it does. */
   readonly minutes?: readonly [number, number];
+  /** By default, a cluster with BEs. */
+  readonly cluster?: Cluster;
 }
+
+const LAKE = cluster({ shared_data: { location: 's3://lake', properties: {}, secrets: {} } });
+
+const withScore = (score: number): Input => ({
+  ...healthy,
+  ...Object.fromEntries(
+    [first, second, third].map(host => [
+      `starrocks_fe_max_tablet_compaction_score{${labels(host, 'starrocks-fe')}}`,
+      `${host === first ? score : 0}x120`,
+    ]),
+  ),
+});
+
+/** The scrapes of the series `up` with these parts fail where `up` has a 0, each after so many seconds. */
+function failedScrapes(parts: readonly string[], up: string, seconds: number, of: Input = healthy): Input {
+  const input = but(['up{', ...parts], up, of);
+  const failing = Object.keys(input).filter(name => ['up{', ...parts].every(part => name.includes(part)));
+  const durations = up.replace(/(?<![x\d])[01]/g, value => (value === '0' ? String(seconds) : '0.1'));
+  return {
+    ...input,
+    ...Object.fromEntries(failing.map(name => [name.replace('up{', 'scrape_duration_seconds{'), durations])),
+  };
+}
+
+const THREE_FAILURES = '1x110 0 1 0 1 0 1x5';
+
+/** The leader's metrics fail from minute 119 on: long enough for the alert of a lost leader, but for no other. */
+const silentLeader = (seconds: number): Input =>
+  failedScrapes([first, 'starrocks-fe'], '1x118 0 0', seconds, but(['is_master'], '1x118 stale'));
 
 const leaving = but(['be_node_num', 'decommissioned'], '1x120', but(['up', third, 'role="be"'], null));
 
@@ -108,6 +140,45 @@ const cases: readonly Case[] = [
     alert: 'StarRocksBeCrashes',
     minutes: [5, 6],
   },
+  {
+    when: 'the metrics of an FE and a BE time out three times',
+    input: failedScrapes([second], THREE_FAILURES, 10),
+    alert: null,
+  },
+  {
+    when: 'an FE refuses the connection three times',
+    input: failedScrapes([second, 'starrocks-fe'], THREE_FAILURES, 0.001),
+    alert: 'StarRocksFeCrashes',
+    minutes: [115, 116],
+  },
+  { when: "the leader's metrics time out, and the journal grows", input: silentLeader(10), alert: null },
+  {
+    when: "the leader's metrics time out, and the journal has stopped",
+    input: but(['max_journal_id'], '1000+100x118 12800 12800', silentLeader(10)),
+    alert: 'StarRocksNoLeader',
+    minutes: [119, 120],
+  },
+  {
+    when: 'the leader refuses the connection, and a follower still replays',
+    input: silentLeader(0.001),
+    alert: 'StarRocksNoLeader',
+    minutes: [119, 120],
+  },
+  { when: 'all is well on object storage', input: withScore(100), alert: null, cluster: LAKE },
+  {
+    when: 'compaction falls behind on object storage',
+    input: withScore(101),
+    alert: 'StarRocksCompactionBehind',
+    minutes: [9, 10],
+    cluster: LAKE,
+  },
+  {
+    when: 'a cache has filled its disk on object storage',
+    input: but(['avail_capacity'], '1x120', withScore(0)),
+    alert: null,
+    cluster: LAKE,
+  },
+  { when: 'a cluster with BEs has a high compaction score', input: withScore(5000), alert: null },
   {
     when: 'two deploys restart the nodes of a machine',
     input: but(['up{', second], '1x100 0 1x5 0 1x20'),
@@ -258,6 +329,7 @@ interface Shown {
   readonly finds: Readonly<Record<string, number>>;
   /** The choice in the dashboard of the nodes. */
   readonly host?: string;
+  readonly cluster?: Cluster;
 }
 
 const inCluster = 'cluster="analytics"';
@@ -284,6 +356,20 @@ const shown: readonly Shown[] = [
     when: 'a BE is down, and there is a warning',
     input: but(['up{', second, 'role="be"'], '0x120', paused),
     finds: { [wholeCluster]: 2 },
+  },
+  {
+    panel: 'Compaction score',
+    when: 'an FE leads',
+    input: withScore(250),
+    finds: { [wholeCluster]: 250 },
+    cluster: LAKE,
+  },
+  {
+    panel: 'Compaction score',
+    when: 'no FE leads',
+    input: but(['is_master'], null, withScore(0)),
+    finds: {},
+    cluster: LAKE,
   },
   {
     panel: 'Leader',
@@ -361,10 +447,9 @@ const shown: readonly Shown[] = [
   },
 ];
 
-function testOfPanel({ panel, input, finds, host }: Shown): object {
+function testOfPanel({ panel, input, finds, host, cluster: shown = cluster() }: Shown): object {
   const { panels } = JSON.parse(
-    standaloneMonitoringFiles(cluster()).get(host === undefined ? MONITORING_PATHS.overview : MONITORING_PATHS.nodes) ??
-      '',
+    standaloneMonitoringFiles(shown).get(host === undefined ? MONITORING_PATHS.overview : MONITORING_PATHS.nodes) ?? '',
   );
   const { targets } = panels.find(({ title }: { readonly title: string }) => title === panel);
   return {
@@ -389,26 +474,25 @@ describe.skipIf(!there)('promtool', () => {
     expect(promtool('check', 'rules', join(root, MONITORING_PATHS.alerts))).toMatchObject({ status: 0, stderr: '' });
   });
 
-  function passes(test: object): void {
-    const file = save('test.yml', stringify({ rule_files: [join(root, MONITORING_PATHS.alerts)], tests: [test] }));
+  function passes(test: object, watched: Cluster = cluster()): void {
+    const rules = save('tested-rules.yml', standaloneMonitoringFiles(watched).get(MONITORING_PATHS.alerts) ?? '');
+    const file = save('test.yml', stringify({ rule_files: [rules], tests: [test] }));
     expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
   }
 
   it.each(cases.map(one => [one.when, one.alert ?? 'no alert', one] as const))(
     'confirms that when %s, the rules fire %s',
-    (_when, _alert, one) => passes(testOf(one)),
+    (_when, _alert, one) => passes(testOf(one), one.cluster),
   );
 
   it.each(shown.map(one => [one.panel, one.when, one] as const))(
     'confirms that the dashboard panel "%s" shows the right value when %s',
-    (_panel, _when, one) => passes(testOfPanel(one)),
+    (_panel, _when, one) => passes(testOfPanel(one), one.cluster),
   );
 });
 
 it('every alert rule has a promtool test case', () => {
   const tried = new Set(cases.flatMap(({ alert }) => alert ?? []));
-  const names = healthAlertRules({ name: 'analytics', hosts: [], accept_warnings: [], shared_data: null }).map(
-    ({ name }) => name,
-  );
+  const names = [cluster(), LAKE].flatMap(healthAlertRules).map(({ name }) => name);
   expect(names.filter(name => !tried.has(name))).toEqual([]);
 });

@@ -127,3 +127,34 @@ describe('the cluster.yaml of a shared-data cluster', () => {
     compiledQuietly(file(volume, 'defaults: { be: none }'));
   });
 });
+
+describe('a storage volume that could not work', () => {
+  const withProperty = (line: string): string => volume.replace('{ aws.s3.region', `{ ${line}, aws.s3.region`);
+  const ROLE = 'aws.s3.iam_role_arn: "arn:aws:iam::111122223333:role/lake"';
+  const PREFIXES = 'aws.s3.enable_partitioned_prefix';
+  const codesOf = (text: string) => diagnose(text).map(line => line.split(' ')[1]);
+
+  it.each([
+    ['a session token', volume.replace('KEY }', 'KEY, aws.s3.session_token: TOKEN }')],
+    ['a role beside keys', withProperty(ROLE)],
+    ['a role beside keys, with the instance profile off', withProperty(`${ROLE}, aws.s3.use_instance_profile: false`)],
+    ['partitioned prefixes below a folder', withProperty(`${PREFIXES}: true`)],
+  ])('is refused for the data and for the snapshots: %s', (_what, bucket) => {
+    expect(codesOf(file(bucket))).toEqual(['E_SHARED_DATA']);
+    expect(codesOf(file(volume, `backup: ${bucket.replace('lake/a', 'backups/a')}`))).toContain('E_BACKUP');
+  });
+
+  it.each([
+    ['a role that the machines assume', withProperty(`${ROLE}, aws.s3.use_instance_profile: true`)],
+    ['partitioned prefixes in a whole bucket', withProperty(`${PREFIXES}: true`).replace('lake/a', 'lake')],
+    ['partitioned prefixes that are off', withProperty(`${PREFIXES}: false`)],
+  ])('is not mistaken for %s', (_what, bucket) => expect(codesOf(file(bucket))).not.toContain('E_SHARED_DATA'));
+
+  it.each([
+    ['3.4.1', true],
+    ['3.4.2', false],
+  ])('`backup` on StarRocks %s is refused for want of snapshots: %s', (version, isRefused) => {
+    const codes = codesOf(file(volume, `backup: ${volume.replace('lake/a', 'backups/a')}`, version));
+    expect(codes.includes('E_BACKUP')).toBe(isRefused);
+  });
+});

@@ -85,7 +85,7 @@ export function describeConnectionFailure(
   key: BucketKey,
 ): { readonly reason: string; readonly hint: string } {
   const { code = '', message } = error as NodeJS.ErrnoException;
-  const reason = message.replace(/\.$/, '');
+  const reason = message.replace(/[.:\s]+$/, '');
   const place = placeOf(key, 'properties', 'RESTORE_ENDPOINT');
   // OpenSSL says this when the answer to its greeting is not TLS.
   if (/wrong version number|packet length too long/.test(message))
