@@ -3,54 +3,55 @@
 #
 # `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
 # starts without `approve`.
-# Last changed in starrocks-ha 0.9.0
+# Last changed in starrocks-ha 0.10.0
 name: repair
-run-name: ${{ inputs.verb }} by @${{ github.actor }}
+run-name: ${{ inputs.dry-run && 'dry run of ' || '' }}${{ inputs.verb }} by @${{ github.actor }}
 on:
   workflow_dispatch:
     inputs:
+      # The form shows only the descriptions, and advice names the fields. So each description begins with its name.
       verb:
-        description: What to do
+        description: "verb: Begin with diagnose, which changes nothing and names the next step. start is for a stopped node, restart for a hung one, rejoin for broken data, and deploy for a missing container. plan, verify, logs and history only look."
         type: choice
         required: true
         default: plan
-        options: [plan, deploy, restart, reboot, register, drop, rejoin, recover, verify, diagnose, logs, stop, start, adopt, unlock, backup, restore, password, destroy]
-      cluster:
-        description: Its folder in clusters/; empty for the cluster at the top of the repository
-        type: string
-        default: ''
+        options: [plan, deploy, restart, reboot, register, drop, rejoin, recover, verify, diagnose, logs, stop, start, adopt, unlock, backup, restore, password, history, destroy]
       hosts:
-        description: "Addresses, separated by commas; empty for all. `recover`: the machines that are lost"
+        description: "hosts: Addresses, separated by commas; empty for all. For recover, the machines that are lost."
         type: string
         default: ''
+      reason:
+        description: "reason: Why you run this. The history keeps it."
+        type: string
+        required: true
+      dry-run:
+        description: "Dry run: only show the plan. Untick this box to change something."
+        type: boolean
+        default: true
       service:
-        description: One service (starrocks-fe, starrocks-be, starrocks-be-1 …); empty for all
+        description: "service: starrocks-fe, starrocks-be, starrocks-be-1 …; empty for all."
         type: string
         default: ''
-      before:
-        description: "`reboot`: a shell command for each machine before it reboots, for example apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y -o Dpkg::Options::=--force-confold upgrade"
+      cluster:
+        description: "cluster: Its folder in clusters/; empty for the cluster at the top of the repository."
         type: string
         default: ''
       what:
-        description: "`restore`: all, a database, or a table as sales.orders; a dry run without it lists the backups. `recover`: `accept-loss`, or empty"
+        description: "what: For restore, all, a database, or a table such as sales.orders; a dry run without it lists the backups. For recover, accept-loss or empty. For deploy, restart and start, revert-secrets or empty."
         type: string
         default: ''
       from:
-        description: "`restore`: name of the backup; empty for the newest"
+        description: "from: For restore, the name of the backup; empty for the newest."
         type: string
         default: ''
       databases:
-        description: "`backup`, and `restore` of all: only these, separated by commas"
+        description: "databases: For backup, and for restore of all, only these, separated by commas."
         type: string
         default: ''
-      dry-run:
-        description: Only show what would be done
-        type: boolean
-        default: true
-      reason:
-        description: Why; it is kept in the record
+      before:
+        description: "before: For reboot, a shell command for each machine before it reboots, for example apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y -o Dpkg::Options::=--force-confold upgrade"
         type: string
-        required: true
+        default: ''
 permissions: {}
 jobs:
   plan:

@@ -57,8 +57,14 @@ const WITHOUT_CLUSTER: ReadonlySet<string> = new Set(['init', 'update', 'migrate
 
 let clusterOptions: ClusterOptions | null = null;
 
-/** The words of the commands that were spelled without a cluster, by their text. Modules build some hints while they load. */
-const earlyCommands = new Map<string, readonly string[]>();
+/** The words of all commands that were spelled, without their cluster, by their text. */
+const spelledCommands = new Map<string, readonly string[]>();
+
+/**
+ * Returns the name and the arguments of a command that this process has spelled; undefined for any other text. Modules
+ * build hints while they load, so a reader with another spelling, such as GitHub's form, begins with these words.
+ */
+export const wordsOfSpelledCommand = (text: string): readonly string[] | undefined => spelledCommands.get(text);
 
 /** Makes all further commands name a cluster; null if they find it by themselves. */
 export function setClusterOfCommands(options: ClusterOptions | null): void {
@@ -71,8 +77,12 @@ const lineWithCluster = ([name = '', ...rest]: readonly string[]): string =>
 /** Spells a command that must start the repository's own program, however this one was called. */
 export const npmCommandWithCluster = (...words: readonly string[]): string => npmCommand(lineWithCluster(words));
 
-const spellWords = (words: readonly string[]): string =>
-  spelling.program === null ? npmCommandWithCluster(...words) : `${spelling.program} ${lineWithCluster(words)}`;
+function spellWords(words: readonly string[]): string {
+  const { program } = spelling;
+  const text = program === null ? npmCommandWithCluster(...words) : `${program} ${lineWithCluster(words)}`;
+  spelledCommands.set(text, words);
+  return text;
+}
 
 /** The fields of reports that hold our own advice. Others may hold users' text, such as a reason or a line of a log. */
 const ADVICE_FIELDS: ReadonlySet<string> = new Set(['hint', 'todo', 'mend', 'advice', 'dangers']);
@@ -84,7 +94,7 @@ export const withClusterInCommands = <T extends object>(report: T): T =>
 function respelled(value: unknown, field: string): unknown {
   if (typeof value === 'string' && ADVICE_FIELDS.has(field))
     return value.replace(/(?<=`)[^`]+(?=`)/g, text => {
-      const words = earlyCommands.get(text);
+      const words = spelledCommands.get(text);
       return words === undefined ? text : spellWords(words);
     });
   if (Array.isArray(value)) return value.map(item => respelled(item, field));
@@ -101,10 +111,7 @@ type FixedText<Text extends string> = Record<never, never> extends Record<Text, 
  * @param values each arrives as one argument, whatever it contains
  */
 export function spellCommand<Text extends string>(fixed: FixedText<Text>, ...values: readonly string[]): string {
-  const words = [...fixed.split(' '), ...values];
-  const text = spellWords(words);
-  if (clusterOptions === null) earlyCommands.set(text, words);
-  return text;
+  return spellWords([...fixed.split(' '), ...values]);
 }
 
 /** The same between backticks, for use in a sentence. */

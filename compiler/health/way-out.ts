@@ -107,11 +107,17 @@ export function command(
   place: RemedyPlace = {},
   options?: Readonly<Record<string, string>>,
 ): RemedyPhrase {
-  const flags = Object.entries({ hosts: place.host, service: place.service, ...options }).flatMap(([name, value]) =>
+  return worded({ run, ...place, ...(options && { options }) }, quoteCommand(run, ...argumentsOf(place, options)));
+}
+
+const argumentsOf = ({ host, service }: RemedyPlace, options?: Readonly<Record<string, string>>): string[] =>
+  Object.entries({ hosts: host, service, ...options }).flatMap(([name, value]) =>
     value === undefined ? [] : [name && `--${name}`, value].filter(Boolean),
   );
-  return worded({ run, ...place, ...(options && { options }) }, quoteCommand(run, ...flags));
-}
+
+/** Returns the name and the arguments of a remedy's command; undefined if it names none. */
+export const wordsOfRemedy = (remedy: Remedy): string[] | undefined =>
+  'run' in remedy && remedy.run !== 'again' ? [remedy.run, ...argumentsOf(remedy, remedy.options)] : undefined;
 
 /** A line of cluster.yaml, such as `allow_outage: true`. */
 export const yamlLine = (key: string, value: string | number | boolean, place: RemedyPlace = {}): RemedyPhrase =>

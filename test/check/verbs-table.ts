@@ -1,11 +1,11 @@
 import { VERB_DESCRIPTIONS, VERB_NAMES } from '#deploy/base/verbs.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
+import { FORM_VERBS } from '#deploy/report/repair-form.ts';
 import { code, table } from './markdown-table.ts';
 
-/** `verify` does the work of `status` there, and drift has a workflow of its own. */
-const IN_WORKFLOWS = VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].isTerminalOnly !== true);
+const IN_WORKFLOWS = VERB_NAMES.filter(verb => FORM_VERBS.includes(verb));
 
-export const CHOICES: readonly string[] = [...IN_WORKFLOWS, 'destroy'];
+export const CHOICES: readonly string[] = FORM_VERBS;
 
 const linkTo = (text: string, page: string | undefined): string => (page === undefined ? text : `[${text}](${page})`);
 
@@ -19,13 +19,15 @@ export function verbsTable(): string {
     VERB_DESCRIPTIONS[verb].summary,
   ]);
   const destroy = [code('destroy'), 'print the commands that delete a cluster; only you can run them'];
-  const commands = IN_WORKFLOWS.filter(isCommand).map(code).join(', ');
+  const commands = FORM_VERBS.filter(verb => verb !== 'destroy' && isCommand(verb))
+    .map(code)
+    .join(', ');
   return `${table(['verb', 'use it to'], [...rows, destroy])}\n\nThese [commands](commands.md) are verbs too: ${commands}.`;
 }
 
 /** Returns repair.yml with every verb to choose from. */
 export const withChoices = (workflow: string): string =>
-  workflow.replace(/(description: What to do\n[\s\S]*?options: )\[.*\]/, `$1[${CHOICES.join(', ')}]`);
+  workflow.replace(/( verb:\n[\s\S]*?options: )\[.*\]/, `$1[${CHOICES.join(', ')}]`);
 
 /** Returns action.yml with every verb in the description of its input `mode`. */
 export function withModes(action: string): string {

@@ -71,7 +71,9 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
     const rejected = await repair(verb, more);
     expect(rejected.jobs, rejected.log).toEqual({ plan: 'success', approve: 'failure', repair: 'skipped' });
     expect(rejected.outputs['plan.outcome']).not.toBe('changed');
-    expect(rejected.summaries.join('\n')).toContain(`## ada asks for an approval of \`${verb}\``);
+    expect(rejected.summaries.join('\n')).toContain(
+      `## ⏳ Waiting for approval: nothing was changed yet\n\nada asks for an approval of \`${verb}\``,
+    );
     expect(await cluster.containers()).toEqual(before);
     repository.reviewer = async () => true;
     const approved = await repair(verb, more);
@@ -86,7 +88,7 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
     expect(await outcomeOf('deploy')).toBe('changed');
   });
 
-  const looking = [...VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].kind !== 'change'), 'destroy'];
+  const looking = [...VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].kind !== 'change'), 'history', 'destroy'];
 
   it.each(looking.filter(verb => CHOICES.includes(verb)))('%s is read-only and needs no approval', async verb => {
     const { jobs, log } = await repair(verb);

@@ -13,7 +13,7 @@ inputs:
       program).
       Looking only: `plan`, `verify`, `status`, `drift`, `diagnose`, `logs`.
       Changing: `deploy`, `restart`, `reboot`, `register`, `drop`, `rejoin`, `recover`, `stop`, `start`, `adopt`, `unlock`, `backup`, `restore`, `password`.
-      `destroy` prints commands for a person to run.
+      `history` shows who has changed what, and `destroy` prints commands for a person to run.
     required: true
   ssh-key:
     description: Private key for every machine and bastion, in OpenSSH or PEM format; not for `check`, `review`, `compile`, `clusters`, `update` and `destroy`

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   approvalOfDryRun,
-  approvalRequestSummary,
+  approvalRequestLines,
   checkApprovalRequest,
   checkTaskIsApproved,
 } from '#deploy/action/approval-request.ts';
@@ -63,7 +63,7 @@ describe('a request for an approval', () => {
 
   it('shows the whole shell command to the reviewer, with long lines wrapped and control characters escaped', () => {
     const command = `apt-get -y upgrade${' '.repeat(3000)}; echo \`\`\` \u202e\r the end`;
-    const lines = approvalRequestSummary(request({ beforeRebootCommand: command }), 'ada').split('\n');
+    const lines = approvalRequestLines(request({ beforeRebootCommand: command }), 'ada');
     const fenced = lines.slice(lines.indexOf('````sh') + 1, lines.lastIndexOf('````'));
     expect(fenced.join('')).toBe(command.replace('\u202e\r', '\\u202e\\x0d'));
     expect(Math.max(...fenced.map(line => line.length))).toBe(100);

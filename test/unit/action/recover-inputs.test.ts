@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { approvalRequestSummary } from '#deploy/action/approval-request.ts';
+import { approvalRequestLines } from '#deploy/action/approval-request.ts';
 import { runInputFromActionInputs } from '#deploy/action/inputs.ts';
 import { checkVerbInputs } from '#deploy/run/prepare-run.ts';
 
@@ -24,7 +24,7 @@ function inputWith(what: string) {
 it('the approver of `recover` sees the lost machines, and whether a loss is accepted', () => {
   const input = inputWith('accept-loss');
   checkVerbInputs(input);
-  expect(approvalRequestSummary(input, 'somebody')).toContain('lost: 10.0.0.1,10.0.0.2\naccept-loss: yes');
+  expect(approvalRequestLines(input, 'somebody').join('\n')).toContain('lost: 10.0.0.1,10.0.0.2\naccept-loss: yes');
   expect(inputWith('').acceptsLoss).toBe(false);
   expect(() => inputWith('no')).toThrow('accept-loss');
 });

@@ -71,7 +71,7 @@ describe('the GitHub issue that reports drift', () => {
 
   it('proposes a deploy only where a deploy would do something', () => {
     const body = (one: Parameters<typeof driftIssue>[0]) => driftIssue(one, null, '2026-01-01T00:00:00.000Z')?.body;
-    expect(body(drifted('10.0.0.1'))).toContain('with the verb `deploy`');
+    expect(body(drifted('10.0.0.1'))).toContain('with verb `deploy`');
     const away = {
       code: 'E_UNREACHABLE' as const,
       host: '10.0.0.9',

@@ -9,7 +9,7 @@ const read = (markdown: string): string =>
 
 test('the job summary begins with the result and ends with the commit and the run that produced it', () => {
   const lines = read(jobSummary(report())).trimEnd().split('\n');
-  expect(lines[0]).toBe('## ✅ analytics changed on 1 of 3 hosts and is as declared. All 3 FEs and 3 BEs run.');
+  expect(lines[0]).toBe('## ✅ Done. analytics changed on 1 of 3 hosts and is as declared. All 3 FEs and 3 BEs run.');
   expect(lines.at(-1)).toBe(
     '<sub>deploy of StarRocks 3.3.18 · commit 4f2a9c1 · run https://example.org/runs/7 · plan sha256:abc · 3 connections · 3 commands</sub>',
   );

@@ -1,6 +1,5 @@
-import { setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
-import { DeployError } from '../base/error.ts';
-import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES, type Verb } from '../base/verbs.ts';
+import { DeployError, type Problem } from '../base/error.ts';
+import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES } from '../base/verbs.ts';
 import { backupContentsText, listBackups } from '../features/backup/list-backups.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
 import { outdatedWorkflows, outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
@@ -14,36 +13,31 @@ import { defaultGitHubServer } from '../remote/github/server.ts';
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../remote/repository/code-owners.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readOperators } from '../remote/repository/operators.ts';
-import {
-  clusterListText,
-  optionsThatNameCluster,
-  repositoryClusters,
-} from '../remote/repository/repository-clusters.ts';
+import { clusterListText, repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { driftIssueWithAlert } from '../report/drift-alert.ts';
 import { driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
+import { sentenceForJobLog } from '../report/github-advice.ts';
 import { interruptionText } from '../report/interruption-text.ts';
 import { jobSummary } from '../report/job-summary.ts';
 import { codeFence, escapeMarkdown, JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
-import { problemText } from '../report/note-renderers.ts';
+import { problemNote } from '../report/note.ts';
+import { noteAsParagraphs, problemText } from '../report/note-renderers.ts';
 import { createLogProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
+import { DRY_RUN_HEADING, NOTHING_CHANGED } from '../report/summary-opening.ts';
 import { failsWorkflowJob, hasChanges, isPlanRefused, runResultSentence } from '../report/verdict.ts';
 import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
 import { encodeApproval } from '../run/approval.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
 import { trackProgress } from '../run/track-progress.ts';
 import { rejectInputsNotTaken } from '../run/verb-inputs.ts';
-import {
-  approvalOfDryRun,
-  approvalRequestSummary,
-  checkApprovalRequest,
-  checkTaskIsApproved,
-} from './approval-request.ts';
+import { approvalOfDryRun, checkApprovalRequest, checkTaskIsApproved } from './approval-request.ts';
 import { authorizeChange } from './authorization.ts';
 import { clustersChangedSinceLastSuccess, hasBackupConfigured } from './changed-clusters.ts';
 import { runCheckMode } from './check.ts';
 import { compileBranch } from './compile-branch.ts';
+import { showHistory } from './history.ts';
 import {
   clusterFromStepInputs,
   missingKeyError,
@@ -66,22 +60,34 @@ import {
   untrimmedInput,
   writeReportFiles,
 } from './job.ts';
+import { asksForApproval, purposeOfJob } from './job-purpose.ts';
 import { missingSetupSteps, notSetUpSummary, wasClusterSetUp } from './not-set-up.ts';
+import { adviseOnCluster } from './place.ts';
 import { runReviewMode } from './review.ts';
 import { openSelfUpdatePullRequest, UpdateNotOfferedError } from './self-update.ts';
 
 /** Runs this program as a step of a GitHub workflow: reads the step's inputs, and sets its outputs and job summary. */
 export async function runAsAction(): Promise<void> {
   try {
+    adviseOnCluster(null);
     await runMode(stepInput('mode'));
   } catch (error) {
-    if (error instanceof DeployError) return failJob(error);
+    if (error instanceof DeployError) {
+      failJob(error);
+      return appendJobSummary(failureSummary(error.problem));
+    }
     // The launcher explains the crash of a program that a tool has changed.
     if (process.hasUncaughtExceptionCaptureCallback()) throw error;
     // Print the error as node would, but escape lines that the runner would take for commands.
     process.stderr.write(escapeWorkflowCommands(`${error instanceof Error ? error.stack : error}\n`));
     process.exitCode = 1;
   }
+}
+
+/** Returns the summary of a job that has ended before it had a report. */
+function failureSummary(problem: Problem): string {
+  const paragraphs = noteAsParagraphs(problemNote(problem), undefined).join('\n\n');
+  return ['## ❌ Failed', '', paragraphs, ...codeFence(problem.detail ?? []), ''].join('\n');
 }
 
 /** The modes that change no machine. */
@@ -91,6 +97,7 @@ const MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
   ['compile', runCompile],
   ['clusters', outputTouchedClusters],
   ['update', runUpdate],
+  ['history', showHistory],
   ['destroy', printDestroyCommands],
 ]);
 
@@ -105,7 +112,7 @@ async function runMode(mode: string): Promise<void> {
   if (offline !== undefined) return offline();
   if (verb === undefined)
     throw invalidInputError('mode', `must be one of ${[...MODES.keys(), ...VERB_NAMES].join(', ')}`);
-  setClusterOfCommands(optionsThatNameCluster(clusterFromStepInputs().clusterYamlPath));
+  adviseOnCluster(clusterFromStepInputs().clusterYamlPath);
   if (booleanInput('skip-until-set-up') && secretInput('ssh-key') === null) return reportMissingKey();
   const input = runInputFromActionInputs(verb);
   if (verb === 'restore' && input.what === '') return showBackups(input);
@@ -135,8 +142,6 @@ async function authorized(input: ClusterCommandInput): Promise<ClusterCommandInp
   annotateJob(warnings.map(message => ({ level: 'warning', title: 'Approval', message })));
   return { ...input, authorization: statement };
 }
-
-const asksForApproval = (verb: Verb): boolean => booleanInput('for-approval') && !isReadOnlyVerb(verb);
 
 /** Says how to set up a cluster that has never had a key. @throws DeployError E_INPUT if it had one, or may have had */
 async function reportMissingKey(): Promise<void> {
@@ -182,7 +187,7 @@ async function showBackups(input: ClusterCommandInput): Promise<void> {
     throw invalidInputError('what', 'is empty: name a database, a table as sales.orders, or all');
   const text = backupContentsText(await listBackups(input, process.env), input.restoreSource ?? '');
   printToJobLog(`${text}\n`);
-  await appendJobSummary(codeFence(text.split('\n')).join('\n'));
+  await appendJobSummary([`## 📄 ${DRY_RUN_HEADING}`, ...codeFence(text.split('\n')), ''].join('\n'));
 }
 
 async function runOnMachines(input: ClusterCommandInput): Promise<void> {
@@ -198,7 +203,7 @@ async function runOnMachines(input: ClusterCommandInput): Promise<void> {
     dispatchClusterCommand(wanted, { env: process.env, onProgress, signal: cancel.signal, saveProvisionalReport });
   await checkTaskIsApproved(input, run);
   const report = await run(input);
-  printToJobLog(renderRunAsPlainText(report, 'never'));
+  printToJobLog(sentenceForJobLog(renderRunAsPlainText(report, 'never')));
   await publish(report, input);
   // After a cancellation, exit at once: unfinished operations would keep the process alive until the runner kills it.
   if (cancel.signal.aborted) process.exit();
@@ -209,9 +214,10 @@ async function publish(report: RunReport, input: ClusterCommandInput): Promise<v
   const changed = report.hosts.filter(host => host.outcome === 'applied' || host.outcome === 'planned');
   const outcomes = Object.fromEntries(report.hosts.map(host => [host.address, host.outcome]));
   const isRequest = asksForApproval(report.mode);
+  const purpose = purposeOfJob(input, report);
   const approval = isRequest ? approvalOfDryRun(report) : report.approval;
   setOutputs({
-    report: await writeReportFiles(report),
+    report: await writeReportFiles(report, purpose),
     changed: hasChanges(report),
     'changed-hosts': JSON.stringify(changed.map(host => host.address)),
     'plan-digest': report.plan_digest ?? '',
@@ -220,8 +226,7 @@ async function publish(report: RunReport, input: ClusterCommandInput): Promise<v
     'host-outcomes': JSON.stringify(outcomes),
     interruption: report.interruption === undefined ? '' : interruptionText(report.interruption),
   });
-  const request = isRequest ? approvalRequestSummary(input, report.actor ?? 'Somebody') : '';
-  await appendJobSummary(request + jobSummary(report, JOB_SUMMARY_LIMIT - Buffer.byteLength(request)));
+  await appendJobSummary(jobSummary(report, JOB_SUMMARY_LIMIT, purpose));
   // A machine that does not answer must not keep the others from being repaired.
   if (isRequest ? isPlanRefused(report) : failsWorkflowJob(report)) failJob(runResultSentence(report));
   if (VERB_DESCRIPTIONS[report.mode].watchesDrift) await keepDriftIssue(report);
@@ -292,6 +297,9 @@ async function printDestroyCommands(): Promise<void> {
   rejectInputsNotTaken('destroy', ['hosts'], name => (isActionInput(name) ? stepInput(name) : ''));
   const { cluster } = await readDesiredState(clusterFromStepInputs().generatedFolder);
   printToJobLog(destroyCommands(cluster, readHostsInput()));
+  await appendJobSummary(
+    `## 📄 ${NOTHING_CHANGED}\n\n**Next:** The log of this job has the commands that delete the cluster. They need a terminal.\n`,
+  );
 }
 
 /**

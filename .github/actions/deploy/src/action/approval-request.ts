@@ -26,18 +26,17 @@ export function checkApprovalRequest(input: ClusterCommandInput, folder: string,
   requireReasonIfManualRun({ ...input, dryRun: false }, env);
 }
 
-/** Returns the beginning of the job summary, which shows the approver all that was asked for. */
-export function approvalRequestSummary(input: ClusterCommandInput, actor: string): string {
+/** Returns the lines of the job summary that show the approver all that was asked for. */
+export function approvalRequestLines(input: ClusterCommandInput, actor: string): string[] {
   const { before: beforeRebootCommand, ...others } = verbInputsOf(input);
   const lines = Object.entries(others).flatMap(([name, value]) => (value === '' ? [] : [`${name}: ${value}`]));
   return [
-    `## ${escapeMarkdown(actor)} asks for an approval of \`${input.mode}\``,
+    `${escapeMarkdown(actor)} asks for an approval of \`${input.mode}\`.`,
     ...codeFence(wrapWithoutLoss(lines)),
     ...(beforeRebootCommand === '' ? [] : ['', '**This command runs as root on each machine before it reboots:**']),
     ...codeFence(wrapWithoutLoss(beforeRebootCommand === '' ? [] : beforeRebootCommand.split('\n')), 'sh'),
     '',
-    '',
-  ].join('\n');
+  ];
 }
 
 /** Breaks lines after 100 characters, so that no part of a command is cut off or hides behind a scroll bar. */

@@ -10,6 +10,7 @@ import { problemText } from '../report/note-renderers.ts';
 import { secretGapAnnotations, secretGapsClause, secretGapsSummary } from '../report/secret-gaps.ts';
 import { allClustersIfNoneSelected, type ClusterFiles, clusterFilesToProcess } from './inputs.ts';
 import { annotateJob, appendJobSummary, failJob, ReportFolder, setOutputs, stepInput } from './job.ts';
+import { linkAdviceToCluster } from './place.ts';
 import { baseOfPullRequest, readPullRequestEvent } from './pull-request-event.ts';
 
 /**
@@ -22,6 +23,7 @@ export async function runCheckMode(): Promise<void> {
   const checked: GeneratedFolderDiff[] = [];
   const errors = operatorErrors();
   for (const cluster of clusterFilesToProcess(allClustersIfNoneSelected())) {
+    linkAdviceToCluster(cluster.clusterYamlPath, await readPullRequestEvent(process.env));
     const found = await checkCluster(cluster, base);
     checked.push(found);
     errors.push(...(await secretErrors(found, cluster, base)));

@@ -6,9 +6,11 @@ import { DeployError } from '../base/error.ts';
 import { type InputKindName, readInputValue } from '../base/input-kinds.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { driftFailures } from '../report/drift-alert.ts';
+import { sentenceForJobLog } from '../report/github-advice.ts';
 import { jobSummary } from '../report/job-summary.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { type RunReport, reportJson } from '../report/run-report.ts';
+import type { JobPurpose } from '../report/summary-opening.ts';
 import { type Annotation, escapeWorkflowCommands } from '../report/workflow-log.ts';
 
 /** The kind of value of each input in action.yml. */
@@ -79,18 +81,18 @@ export const printToJobLog = (text: string): void => void process.stdout.write(e
 
 export function annotateJob(all: readonly Annotation[]): void {
   const say = { error: core.error, warning: core.warning, notice: core.notice };
-  for (const { level, message, ...properties } of all) say[level](message, properties);
+  for (const { level, message, ...properties } of all) say[level](sentenceForJobLog(message), properties);
 }
 
 /** Warns of a problem. @throws every other error */
 export function emitWarningAnnotation(error: unknown): void {
   if (!(error instanceof DeployError)) throw error;
-  core.warning(problemText(error.problem), { title: error.problem.code });
+  core.warning(sentenceForJobLog(problemText(error.problem)), { title: error.problem.code });
 }
 
 /** Lets the job fail, with an annotation that says why. */
 export const failJob = (why: string | DeployError): void =>
-  core.setFailed(typeof why === 'string' ? why : sentence(why.problem));
+  core.setFailed(sentenceForJobLog(typeof why === 'string' ? why : sentence(why.problem)));
 
 const sentence = ({ code, message, hint }: DeployError['problem']): string => `${code}: ${message} ${hint}`;
 
@@ -122,13 +124,13 @@ export class ReportFolder {
 }
 
 /** Writes the report as JSON, its summary, the record of its changes, and the logs. @returns the folder */
-export async function writeReportFiles(report: RunReport): Promise<string> {
+export async function writeReportFiles(report: RunReport, purpose?: JobPurpose): Promise<string> {
   const folder = await ReportFolder.open(report.mode);
   const { logs, record, ...rest } = report;
   await folder.write('report.json', reportJson({ ...rest, logs: [] }));
   if (record !== undefined) await folder.write('record.json', reportJson(record));
   // Write the summary uncut: GitHub's size limit applies to the job summary, not to an artifact.
-  await folder.write('summary.md', jobSummary(report, Number.POSITIVE_INFINITY));
+  await folder.write('summary.md', jobSummary(report, Number.POSITIVE_INFINITY, purpose));
   // The workflow `drift` is red while this file has a line.
   if (VERB_DESCRIPTIONS[report.mode].watchesDrift)
     await folder.write(

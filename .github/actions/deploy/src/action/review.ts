@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { type ClusterLocation, declaredClusterName } from '#compiler/command/find-clusters.ts';
-import { setClusterOfCommands, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { DeployError, nullOnDeployError, type Problem } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
@@ -25,7 +25,6 @@ import {
 } from '../remote/repository/compare-commits.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readFromTop } from '../remote/repository/privileged-files.ts';
-import { optionsThatNameCluster } from '../remote/repository/repository-clusters.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
@@ -49,7 +48,10 @@ import {
   stepInput,
 } from './job.ts';
 import { checkHostKeysOfChange } from './missing-host-keys.ts';
+import { adviseOnCluster } from './place.ts';
 import { baseOfPullRequest, type PullRequestEvent, readPullRequestEvent } from './pull-request-event.ts';
+
+const SUMMARY_OPENING = '**A plan only: nothing was changed.** The merge deploys it.\n\n';
 
 /** Shows what a pull request would do, without a login to any machine. */
 export async function runReviewMode(): Promise<void> {
@@ -59,13 +61,14 @@ export async function runReviewMode(): Promise<void> {
   const reviewed: ClusterReview[] = [];
   const shared = await readSharedInput(Math.max(1, all.length), token);
   printToJobLog(privilegedChangesText(shared.privileged));
+  await appendJobSummary(SUMMARY_OPENING);
   for (const [at, { clusterYamlPath: clusterFile, generatedFolder }] of clusterFilesToProcess(all).entries()) {
     // One comment must name the privileged files, even if no cluster changes.
     const alwaysComments = all.length <= 1 || (at === 0 && hasPrivilegedChanges(shared.privileged));
-    setClusterOfCommands(optionsThatNameCluster(clusterFile));
+    adviseOnCluster(clusterFile, await readPullRequestEvent(process.env));
     reviewed.push(...(await reviewCluster({ ...shared, clusterFile, generatedFolder, alwaysComments }, token)));
   }
-  setClusterOfCommands(null);
+  adviseOnCluster(null);
   if (all.length > 0)
     for (const text of await buildRemovedClusterComments(all, stepInput('base'), process.env))
       await publishText(text, token);
@@ -208,7 +211,11 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
   };
   return {
     headline: found.headline,
-    summaryMarkdown: planComment(found, context, Math.floor(JOB_SUMMARY_LIMIT / (input.clusterCount ?? 1))),
+    summaryMarkdown: planComment(
+      found,
+      context,
+      Math.floor((JOB_SUMMARY_LIMIT - SUMMARY_OPENING.length) / (input.clusterCount ?? 1)),
+    ),
     hasChanges: !found.changesNothing,
     planDigest: found.planDigest,
     problems: found.problems,

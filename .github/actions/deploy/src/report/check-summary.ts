@@ -66,7 +66,7 @@ export function checkSummary(
   return [
     `## ❌ ${escapeMarkdown(out)} does not match ${escapeMarkdown(clusterFile)}`,
     '',
-    'Run this command and commit the result, or apply the patch from the artifact of this run. On a branch of this repository, the job `compile` does it for you.',
+    'Run this command in a terminal and commit the result, or apply the patch from the artifact of this run. On a branch of this repository, the job `compile` does it for you.',
     '',
     ...codeFence([spellCommand('compile')]),
     '',

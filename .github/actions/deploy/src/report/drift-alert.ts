@@ -9,9 +9,11 @@ import {
   type DriftRow,
   driftIssue,
   driftKey,
+  driftNextStep,
   driftRows,
   keysHiddenByUnreadFacts,
 } from './drift-issue.ts';
+import { adviceAsMarkdown } from './github-advice.ts';
 import { escapeMarkdown, workflowRunLink } from './markdown.ts';
 import type { RunReport } from './run-report.ts';
 
@@ -62,14 +64,18 @@ export function driftIssueWithAlert(
   };
 }
 
-function alertComment({ cluster, run }: RunReport, news: readonly DriftRow[], operators: readonly string[]): string {
+function alertComment(report: RunReport, news: readonly DriftRow[], operators: readonly string[]): string {
+  const { cluster, run, diagnoses } = report;
+  const withoutNextStep = (description: string) => description.replace(diagnoses[0]?.todo ?? '', '').trimEnd();
   const mentions = operators.filter(login => !isBotLogin(login)).map(login => `@${login}`);
   return [
     `**${escapeMarkdown(cluster)} has ${plural(news.length, 'new failure')}.** ${mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`}`,
     '',
-    ...news.slice(0, MAX_LISTED).map(({ place, description }) => `- ${escapeMarkdown(`${place}: ${description}`)}`),
+    ...news
+      .slice(0, MAX_LISTED)
+      .map(({ place, description }) => `- ${adviceAsMarkdown(`${place}: ${withoutNextStep(description)}`)}`),
     ...(news.length > MAX_LISTED ? [`- and ${news.length - MAX_LISTED} more`] : []),
     '',
-    `For the likely cause, run the workflow **repair** with the verb \`diagnose\`.${run === null ? '' : ` Found by run ${workflowRunLink(run)}.`}`,
+    `**Next:** ${driftNextStep(report)}${run === null ? '' : ` Found by run ${workflowRunLink(run)}.`}`,
   ].join('\n');
 }

@@ -1,10 +1,10 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { groupBy } from '../base/group-by.ts';
 import { type Deviation, isHealthTrouble, isUnreadFact } from '../planner/verify/deviation.ts';
 import { stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown, removeAddressFromText } from './addresses.ts';
+import { adviceAsMarkdown, formAsMarkdown, sentenceAsMarkdown } from './github-advice.ts';
 import {
   allOrNothingPageSection,
   EMPTY_PAGE_SECTION,
@@ -19,7 +19,8 @@ import {
 } from './markdown.ts';
 import { colonSeparatedPrefix, type Note, noteFromDeviation, problemNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
-import { runResultSentence } from './verdict.ts';
+import { repairStep } from './summary-opening.ts';
+import { driftResultSentence } from './verdict.ts';
 
 export const driftIssueHtmlMarker = (cluster: string): string => htmlCommentMarker('drift', cluster);
 
@@ -37,7 +38,19 @@ const driftRow = ({ places, kind, message, hint }: Note, stableId: string): Drif
   stableId,
 });
 
-const findingRow = (finding: Deviation): DriftRow => driftRow(noteFromDeviation(finding, 'cluster'), finding.kind);
+/** A node that does not answer is shown as dead half a minute later, and that is still the same failure. */
+const stableIdOf = ({ kind }: Deviation): string => (kind === 'silent' ? 'dead' : kind);
+
+const findingRow = (finding: Deviation): DriftRow =>
+  driftRow(noteFromDeviation(finding, 'cluster'), stableIdOf(finding));
+
+const isDownFailure = (finding: Deviation): boolean => stableIdOf(finding) === 'dead' && finding.severity === 'error';
+
+/** Leaves out that a node does not answer, if the leader shows it as dead. */
+function withOneFindingPerDownNode(findings: readonly Deviation[]): Deviation[] {
+  const dead = new Set(findings.flatMap(({ kind, node }) => (kind === 'dead' ? [node] : [])));
+  return findings.filter(({ kind, node }) => kind !== 'silent' || !dead.has(node));
+}
 
 /**
  * Returns the unreachable machines, the steps that a deploy would run, and the findings; [] if all is as declared and no
@@ -50,7 +63,10 @@ export function driftRows(report: RunReport): DriftRow[] {
   const unreached = report.hosts
     .filter(({ outcome, address }) => outcome === 'failed' && !told.has(address))
     .map(host => ({ place: host.address, description: host.why, stableId: 'not reached' }));
+  // A node that is down has a row already, so the step that would start it gets none.
+  const down = new Set(report.findings.filter(isDownFailure).map(({ node }) => node));
   const steps = report.steps
+    .filter(({ host, service }) => !down.has(`${host}/${service}`))
     .filter(step => step.title !== stepTitle({ action: 'prepare', host: step.host, service: null }))
     .map(({ host, title, reason }) => {
       const stableId = `a deploy would ${title}`;
@@ -59,10 +75,9 @@ export function driftRows(report: RunReport): DriftRow[] {
   const later = (report.waiting ?? []).map(problem =>
     driftRow(problemNote(problem), `left for later: ${problem.code}`),
   );
-  const findings = report.findings
-    // A dead node on a machine in maintenance is only a warning, and no drift.
-    .filter(({ kind, severity }) => kind !== 'dead' || severity === 'error')
-    .map(findingRow);
+  // A dead node on a machine in maintenance is only a warning, and no drift.
+  const drifting = report.findings.filter(({ kind, severity }) => kind !== 'dead' || severity === 'error');
+  const findings = withOneFindingPerDownNode(drifting).map(findingRow);
   const all = [...unreached, ...problems, ...steps, ...later, ...findings];
   return [...new Map(all.map(drift => [`${drift.place} ${drift.description}`, drift])).values()];
 }
@@ -133,7 +148,12 @@ export function driftIssue(
   };
   const gone = Object.keys(seen).filter(one => since[one] === undefined);
   const sections = [
-    allOrNothingPageSection(0, [driftIssueHtmlMarker(report.cluster), escapeMarkdown(runResultSentence(report)), '']),
+    allOrNothingPageSection(0, [
+      driftIssueHtmlMarker(report.cluster),
+      sentenceAsMarkdown(driftResultSentence(report)),
+      '',
+    ]),
+    allOrNothingPageSection(0, [`**Next:** ${driftNextStep(report)}`, '']),
     {
       cutPriority: 3,
       nounForLines: 'differences',
@@ -145,7 +165,7 @@ export function driftIssue(
           isNew: before !== null && seen[driftKey(drift)] === undefined,
         })),
       ).map(({ place, description, firstSeenAt, isNew }) =>
-        markdownRow([`${isNew ? '🆕 ' : ''}${place}`, escapeMarkdown(description), escapeMarkdown(firstSeenAt)]),
+        markdownRow([`${isNew ? '🆕 ' : ''}${place}`, adviceAsMarkdown(description), escapeMarkdown(firstSeenAt)]),
       ),
       linesAfter: [''],
     },
@@ -153,9 +173,12 @@ export function driftIssue(
       ...gone.slice(0, MAX_GONE_LINES).map(one => `- ~~${escapeMarkdown(one)}~~`),
       ...(gone.length > MAX_GONE_LINES ? [`- and ${gone.length - MAX_GONE_LINES} more`] : []),
     ]),
-    allOrNothingPageSection(2, report.advice.length === 0 ? [] : [...report.advice.map(escapeMarkdown), '']),
+    allOrNothingPageSection(
+      2,
+      report.advice.length === 0 ? [] : [...report.advice.map(advice => adviceAsMarkdown(advice)), ''],
+    ),
     allOrNothingPageSection(1, [
-      report.steps.length > 0 ? deployHint() : 'A deploy alone fixes none of this.',
+      ...(report.steps.length > 0 ? [] : ['A deploy alone fixes none of this.']),
       'Each check updates this issue, and closes it when nothing differs and no health check warns.',
       '',
       `<sub>Checked at ${escapeMarkdown(now.slice(0, 16).replace('T', ' '))} UTC${report.commit === null ? '' : `, commit ${escapeMarkdown(report.commit.slice(0, 12))}`}${report.run === null ? '' : `, run ${workflowRunLink(report.run)}`}.</sub>`,
@@ -168,8 +191,12 @@ export function driftIssue(
   };
 }
 
-const deployHint = (): string =>
-  `A deploy fixes each line with "a deploy would": run the workflow **repair** with the verb \`deploy\`, or ${quoteCommand('deploy')} in a clone.`;
+/** Returns the one step with which a person should begin, as markdown. */
+export function driftNextStep(report: RunReport): string {
+  const isDiagnosed = report.diagnoses.length > 0;
+  if (!isDiagnosed && report.steps.length > 0) return `To deploy the difference, run ${formAsMarkdown(['deploy'])}.`;
+  return repairStep(report) || `For the likely cause, run ${formAsMarkdown(['diagnose'])}.`;
+}
 
 interface DatedDriftRow extends DriftRow {
   readonly firstSeenAt: string;

@@ -1,6 +1,11 @@
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import type { Problem } from '../base/error.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { auditRecordText, changeOfRun, personOfRun, type StoredRecord } from './audit-record.ts';
+import { allOrNothingPageSection, escapeMarkdown, JOB_SUMMARY_LIMIT, markdownPage } from './markdown.ts';
+import { mergedProblemNotes } from './note.ts';
+import { noteAsListItem } from './note-renderers.ts';
+import { NOTHING_CHANGED } from './summary-opening.ts';
 import { firstLines, PAGE_WIDTH, truncateToWidth, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
 import type { UnrecordedEvent } from './unrecorded-events.ts';
 
@@ -65,9 +70,52 @@ export function renderHistory({ runs, events, gaps }: ClusterHistory, layout: Hi
   ].join('\n');
 }
 
+/**
+ * Lists the same as a job summary.
+ * @param problems of the machines that did not answer
+ */
+export function historySummary(
+  cluster: string,
+  { runs, events, gaps }: ClusterHistory,
+  problems: readonly Problem[],
+  nowMs: number,
+): string {
+  const entries = [
+    ...runs.map(run => ({
+      atMs: Date.parse(run.started),
+      isTimeKnown: true,
+      text: `${changeOfRun(run)}, ${byLine(run)}`,
+    })),
+    ...events.map(({ latestMs, isTimeKnown, text }) => ({ atMs: latestMs, isTimeKnown, text: `no run: ${text}` })),
+  ].sort((a, b) => b.atMs - a.atMs);
+  const items = entries.map(
+    ({ atMs, isTimeKnown, text }) =>
+      `- **${isTimeKnown ? timeText(atMs, nowMs) : 'time unknown'}** ${escapeMarkdown(text)}`,
+  );
+
+  const name = escapeMarkdown(cluster);
+  const heading =
+    problems.length === 0
+      ? `## 📄 ${NOTHING_CHANGED} This is the history of ${name}.`
+      : `## ❌ ${NOTHING_CHANGED} The history of ${name} is incomplete.`;
+  const sections = [
+    allOrNothingPageSection(0, [
+      heading,
+      '',
+      ...mergedProblemNotes(problems).flatMap(note => [noteAsListItem(note), '']),
+    ]),
+    allOrNothingPageSection(0, items.length === 0 ? ['No run and no other event was found.'] : []),
+    { cutPriority: 2, nounForLines: 'entries', linesBefore: [], body: items, linesAfter: [] },
+    allOrNothingPageSection(1, ['', [...gaps, NEVER_SEEN].map(escapeMarkdown).join(' ')]),
+  ];
+  return markdownPage(sections, JOB_SUMMARY_LIMIT, 'the log of this step has all');
+}
+
+const byLine = (run: StoredRecord): string => `by ${personOfRun(run)} (${run.mode}: ${run.outcome})${motiveOf(run)}`;
+
 function runLines(run: StoredRecord, nowMs: number): string[] {
   const time = timeText(Date.parse(run.started), nowMs).padEnd(TIME_WIDTH);
-  const by = `${' '.repeat(TIME_WIDTH)}by ${personOfRun(run)} (${run.mode}: ${run.outcome})${motiveOf(run)}`;
+  const by = `${' '.repeat(TIME_WIDTH)}${byLine(run)}`;
   return [
     ...firstLines(HEADLINE_LINES, wrapWithHangingIndent(time, changeOfRun(run))),
     truncateToWidth(escapeControlCharacters(by), PAGE_WIDTH),

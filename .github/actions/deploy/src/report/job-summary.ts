@@ -4,7 +4,9 @@ import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
+import { adviceAsMarkdown, sentenceAsMarkdown } from './github-advice.ts';
 import { interruptionText } from './interruption-text.ts';
+import { logSections } from './log-sections.ts';
 import {
   alertBox,
   allOrNothingPageSection,
@@ -24,26 +26,21 @@ import { diagnosisNote, mergeNotes, type Note, noteFromDeviation, problemNote } 
 import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-renderers.ts';
 import { phaseTable } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
-import {
-  failureTitle,
-  hostOutcomeCountsText,
-  hostOutcomeText,
-  isFailedOutcome,
-  runResultSentence,
-  stepDurationText,
-} from './verdict.ts';
+import { type JobPurpose, summaryOpening } from './summary-opening.ts';
+import { hostOutcomeCountsText, hostOutcomeText, isFailedOutcome, stepDurationText } from './verdict.ts';
 
 /**
  * Renders a run's report as a GitHub job summary: its result, problems, steps, hosts, and the FE and BE tables.
  * @param limit in bytes; longer text is cut between lines, with a note
  */
-export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string {
+export function jobSummary(
+  report: RunReport,
+  limit = JOB_SUMMARY_LIMIT,
+  purpose: JobPurpose = { kind: 'run' },
+): string {
   const bad = isFailedOutcome(report.outcome);
   const sections = [
-    allOrNothingPageSection(0, [
-      `## ${headingEmoji(report)} ${escapeMarkdown(bad ? failureTitle(report) : runResultSentence(report))}`,
-      '',
-    ]),
+    allOrNothingPageSection(0, summaryOpening(report, purpose)),
     allOrNothingPageSection(
       0,
       report.why === null
@@ -57,10 +54,11 @@ export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string
       report.interruption === undefined ? [] : [escapeMarkdown(interruptionText(report.interruption)), ''],
     ),
     postponedChangesBox(2, report.waiting),
-    alertBox('WARNING', 3, report.dangers),
+    alertBox('WARNING', 3, report.dangers.map(sentenceAsMarkdown)),
     ...(bad
       ? []
       : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(report.findings)]),
+    ...logSections(report, limit),
     statementsSection(report),
     phaseTable(report.waves, report.steps),
     ...(bad ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
@@ -74,18 +72,11 @@ export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string
     nodeRowsSection('Monitoring', 8, report.tools ?? [], bad),
     allOrNothingPageSection(
       6,
-      report.advice.flatMap(one => [escapeMarkdown(one), '']),
+      report.advice.flatMap(advice => [adviceAsMarkdown(advice), '']),
     ),
     allOrNothingPageSection(1, footer(report)),
   ];
   return markdownPage(sections, limit, 'the log of this step has all');
-}
-
-/** Returns the emoji of the heading. A plan gets 📝, as in the comment on a pull request. */
-function headingEmoji({ outcome, waiting, steps }: RunReport): string {
-  if (isFailedOutcome(outcome)) return '❌';
-  if (waiting !== undefined) return '⏸️';
-  return outcome === 'differs' && steps.some(step => step.outcome === 'planned') ? '📝' : '✅';
 }
 
 const folded = (title: string, section: PageSection): PageSection =>
@@ -134,11 +125,12 @@ const findingsSection = (all: readonly Deviation[]): PageSection =>
     'findings',
     'Differences from cluster.yaml',
     ['Node', 'Kind', 'Expected', 'Found', 'What to do'],
-    all.map(({ node, kind, severity, expected, found, hint }) =>
+    all.map(({ node, kind, severity, expected, found, hint, ways_out }) =>
       markdownRow([
         escapeMarkdown(node ?? 'cluster'),
         severity === 'warning' ? `${kind} (warning)` : kind,
-        ...[expected, found, hint].map(escapeMarkdown),
+        ...[expected, found].map(sentenceAsMarkdown),
+        adviceAsMarkdown(hint, ways_out),
       ]),
     ),
   );
@@ -150,19 +142,18 @@ function statementsSection({ statements = [] }: RunReport): PageSection {
   return { cutPriority: 9, nounForLines: 'statements', linesBefore: [open], body, linesAfter: [close, ''] };
 }
 
+/** A list, because a phone would show only the first columns of a table. */
 const diagnosesSection = (all: RunReport['diagnoses']): PageSection =>
-  tableSection(
+  listSection(
     3,
     'diagnoses',
     'Most likely causes',
-    ['Node', 'Seen', 'Cause', 'What to do'],
-    all.map(({ node, code, seen, cause, todo }) =>
-      markdownRow([
-        `${escapeMarkdown(node)}<br>\`${code}\``,
-        escapeMarkdown(seen),
-        escapeMarkdown(cause),
-        `**${escapeMarkdown(todo)}**`,
-      ]),
+    all.map(({ node, code, seen, cause, todo, ways_out }) =>
+      [
+        `- **${escapeMarkdown(node)}:** ${sentenceAsMarkdown(cause)} \`${code}\``,
+        `Seen: ${escapeMarkdown(seen)}`,
+        adviceAsMarkdown(todo, ways_out),
+      ].join('<br>'),
     ),
   );
 

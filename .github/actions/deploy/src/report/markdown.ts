@@ -1,7 +1,7 @@
 import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
 
 /** The most characters of one text that markdown shows. The JSON report has the full text. */
-const MAX_TEXT_LENGTH = 2000;
+export const MAX_TEXT_LENGTH = 2000;
 
 /**
  * Escapes untrusted text for markdown, so that it cannot create markup, HTML, links, mentions or issue references, or
@@ -66,14 +66,14 @@ export const allOrNothingPageSection = (cutPriority: number, linesBefore: readon
 
 export const EMPTY_PAGE_SECTION = allOrNothingPageSection(0, []);
 
-/** Returns sentences in one of GitHub's coloured boxes. */
+/** Returns sentences in one of GitHub's coloured boxes. They must already be markdown. */
 export function alertBox(kind: 'CAUTION' | 'WARNING', cutPriority: number, all: readonly string[]): PageSection {
   if (all.length === 0) return EMPTY_PAGE_SECTION;
   return {
     cutPriority,
     nounForLines: 'warnings',
     linesBefore: [`> [!${kind}]`],
-    body: all.map(one => `> ${escapeMarkdown(one)}  `),
+    body: all.map(sentence => `> ${sentence}  `),
     linesAfter: [''],
   };
 }

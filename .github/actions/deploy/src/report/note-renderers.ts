@@ -3,6 +3,7 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { shortenProblemDetail, withoutLogPrefix } from '../diagnose/logs.ts';
+import { adviceAsMarkdown, sentenceAsMarkdown } from './github-advice.ts';
 import { codeFence, EMPTY_PAGE_SECTION, escapeMarkdown, type PageSection } from './markdown.ts';
 import {
   affectedHostsText,
@@ -114,9 +115,12 @@ export const noteAsListItem = (note: Note): string =>
 /** Renders a note as one line of a GitHub alert box (`> …`), without the failed step and the detail lines. */
 export const noteAsAlertBoxLine = (note: Note): string => `> ${oneLine({ ...note, step: null })}  `;
 
+const hintAsMarkdown = ({ hint, waysOut }: Note): string => adviceAsMarkdown(hint, waysOut);
+
 function oneLine(note: Note): string {
-  const { step, kind, code, message, hint } = note;
-  const text = `${escapeMarkdown(colonSeparatedPrefix(affectedHostsText(note), step, kind))}${escapeMarkdown(message)} ${escapeMarkdown(hint)}`;
+  const { step, kind, code, message } = note;
+  const where = escapeMarkdown(colonSeparatedPrefix(affectedHostsText(note), step, kind));
+  const text = `${where}${sentenceAsMarkdown(message)} ${hintAsMarkdown(note)}`;
   return code === null ? text : `\`${code}\` ${text}`;
 }
 
@@ -129,11 +133,13 @@ export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] 
   const where =
     [affectedHostsText(note), stepWithoutHost(note)].filter(part => part !== null).join(', ') || 'The cluster';
   return [
-    `**${escapeMarkdown(where)}:** ${escapeMarkdown(`${colonSeparatedPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
+    `**${escapeMarkdown(where)}:** ${sentenceAsMarkdown(`${colonSeparatedPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
     ...(cause === undefined
       ? []
-      : [`**Most likely cause:** ${escapeMarkdown(cause.message)} Seen: ${escapeMarkdown(cause.detail.join(' '))}`]),
-    `**Next:** ${escapeMarkdown((cause ?? note).hint)}`,
+      : [
+          `**Most likely cause:** ${sentenceAsMarkdown(cause.message)} Seen: ${escapeMarkdown(cause.detail.join(' '))}`,
+        ]),
+    `**Next:** ${hintAsMarkdown(cause ?? note)}`,
   ];
 }
 

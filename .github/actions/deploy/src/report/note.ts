@@ -1,4 +1,5 @@
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
+import type { Advice } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
@@ -25,6 +26,8 @@ export interface Note {
   readonly detail: readonly string[];
   /** The reader's next step; '' if the message says it. */
   readonly hint: string;
+  /** The hint as values; absent if it has only words. */
+  readonly waysOut?: Advice['ways_out'] | undefined;
   /** A shell command that fixes the problem; '' if there is none. Only `renderNoteForTerminal` shows it. */
   readonly command: string;
 }
@@ -45,11 +48,22 @@ export const warningNote = (message: string): Note => newNote({ severity: 'warni
 
 export const noticeNote = (message: string): Note => newNote({ severity: 'notice', message });
 
-export const problemNote = ({ code, host, step, message, hint, detail = [] }: Problem): Note =>
-  newNote({ severity: 'error', places: host === null ? [] : [host], step, code, message, detail, hint });
+export function problemNote(problem: Problem & Partial<Advice>): Note {
+  const { code, host, step, message, hint, detail = [], ways_out: waysOut } = problem;
+  return newNote({
+    severity: 'error',
+    places: host === null ? [] : [host],
+    step,
+    code,
+    message,
+    detail,
+    hint,
+    waysOut,
+  });
+}
 
-export const diagnosisNote = ({ node, code, seen, cause, todo }: Diagnosis): Note =>
-  newNote({ severity: 'error', places: [node], code, message: cause, detail: [seen], hint: todo });
+export const diagnosisNote = ({ node, code, seen, cause, todo, ways_out: waysOut }: Diagnosis): Note =>
+  newNote({ severity: 'error', places: [node], code, message: cause, detail: [seen], hint: todo, waysOut });
 
 /**
  * Converts a difference from cluster.yaml to a note.
@@ -60,7 +74,7 @@ export function noteFromDeviation(deviation: Deviation, cluster: string): Note {
   if (deviation.in_maintenance === true)
     return node === null ? noticeNote(`During the maintenance, ${found}`) : maintenanceNote(splitNodeKey(node).host);
   const message = deviation.message ?? (health === undefined ? `expected ${expected}, found ${found}.` : found);
-  return newNote({ severity, places: [node ?? cluster], kind, message, hint });
+  return newNote({ severity, places: [node ?? cluster], kind, message, hint, waysOut: deviation.ways_out });
 }
 
 const maintenanceNote = (host: string): Note =>

@@ -6,6 +6,7 @@ import type { HostTableRow } from '../planner/review/host-rows.ts';
 import type { Review, WaveWithImpact } from '../planner/review/review.ts';
 import { addressRangesAsMarkdown, addressRangeText } from './addresses.ts';
 import { ganttDrawing } from './gantt.ts';
+import { adviceAsMarkdown } from './github-advice.ts';
 import {
   alertBox,
   allOrNothingPageSection,
@@ -58,10 +59,18 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
     allOrNothingPageSection(0, [planCommentMarker(review.clusterName)]),
     privilegedChangesBox(privileged),
     allOrNothingPageSection(0, [`## ${headingEmoji(review)} ${headingText(review)}`, '', comparedCommits(context), '']),
-    alertBox('CAUTION', 1, warnings),
+    alertBox(
+      'CAUTION',
+      1,
+      warnings.map(warning => adviceAsMarkdown(warning)),
+    ),
     refusalBox(review.problems),
     postponedChangesBox(1, review.postponed),
-    alertBox('WARNING', 2, review.dangers),
+    alertBox(
+      'WARNING',
+      2,
+      review.dangers.map(danger => adviceAsMarkdown(danger)),
+    ),
     phasesSection(review.waves),
     machinesSection(review.hosts),
     settingsSection(review.settingChanges),

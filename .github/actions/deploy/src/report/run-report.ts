@@ -127,6 +127,8 @@ export interface RunReport {
   readonly machines?: readonly MachineState[];
   /** The same at the end of a repair that has started nodes, such as `start`, because no verification follows it. */
   readonly machines_after?: readonly MachineState[];
+  /** The nodes that did not work when the run last looked, as `address/service`; absent if it has seen none. */
+  readonly unhealthy_nodes?: readonly string[];
   /** The waves of the plan, whether or not they ran; [] if nothing was planned. */
   readonly waves: readonly WaveReport[];
   /** How this plan changes SHOW FRONTENDS and SHOW BACKENDS; null if there is nothing to do. */

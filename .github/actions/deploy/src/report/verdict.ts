@@ -73,6 +73,17 @@ export function runResultSentence(report: RunReport): string {
   return postponed === undefined ? runHeadline(report) : `${runHeadline(report)} ${postponed.message}`;
 }
 
+/** Returns the result of a drift check for GitHub. The headline of its plan alone would read as if a repair were under way. */
+export function driftResultSentence(report: RunReport): string {
+  const { cluster, outcome, headline, unhealthy_nodes: nodes } = report;
+  if (outcome !== 'differs') return runResultSentence(report);
+
+  if (nodes !== undefined)
+    return `${cluster}: ${abbreviateList(nodes, MAX_NAMED_HOSTS)} ${nodes.length === 1 ? 'does' : 'do'} not work.`;
+  if (headline === undefined) return runResultSentence(report);
+  return `${cluster} differs from cluster.yaml. The next deploy ${headline}.${postponedText(report)}`;
+}
+
 /** Returns the dangers, unless they are the headline. */
 export const warningsBesideHeadline = ({ mode, outcome, dangers }: RunReport): readonly string[] =>
   mode === 'unlock' && !isFailedOutcome(outcome) ? [] : dangers;
@@ -277,12 +288,15 @@ function handVerdict(report: RunReport): string | null {
   }
   if (!VERB_DESCRIPTIONS[mode].skipsClusterVerification) return null;
   if (outcome === 'converged')
-    return `${cluster}: nothing to ${mode}. ${VERB_DESCRIPTIONS[mode].sentenceIfIdle ?? ''}`.trimEnd();
+    return `${cluster}: nothing to ${mode}. ${VERB_DESCRIPTIONS[mode].sentenceIfIdle ?? stillUnhealthy(report)}`.trimEnd();
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
   const where = hosts.filter(host => host.outcome === 'applied').length;
   const { sentenceAfterChange = nodesAfterStart(report) } = VERB_DESCRIPTIONS[mode];
   return `${cluster}: ${mode} finished on ${plural(where, 'host')}. ${sentenceAfterChange}`.trimEnd();
 }
+
+const stillUnhealthy = ({ unhealthy_nodes }: RunReport): string =>
+  unhealthy_nodes === undefined ? '' : `Not working: ${abbreviateList(unhealthy_nodes, MAX_NAMED_HOSTS)}.`;
 
 /** Says which nodes run after a repair that has started some; '' after any other. */
 function nodesAfterStart(report: RunReport): string {

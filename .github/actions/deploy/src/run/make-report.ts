@@ -6,6 +6,7 @@ import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import { unhealthyNodes } from '../diagnose/evidence.ts';
 import { approvalForPlan } from '../planner/plan/approval.ts';
 import { withGeneralWayOut } from '../planner/plan/general-way-out.ts';
 import { availabilityImpactPerWave } from '../planner/plan/impact.ts';
@@ -33,6 +34,7 @@ import { toPlannedStepReport } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
 import { isUnreachedHostProblem } from '../report/verdict.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
+import { hungNodeWarnings } from './hung-nodes.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import { approvableSecrets, secretClauses, secretWarnings } from './secret-changes.ts';
 
@@ -66,6 +68,7 @@ export function buildRunReport(
   const plan =
     state.worldBefore === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.worldBefore, steps);
   const { secrets } = state;
+  const unhealthy = state.world === null ? [] : unhealthyNodeKeys(cluster, state.world);
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
   const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
   return {
@@ -89,13 +92,14 @@ export function buildRunReport(
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(onlyObserves && state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world) }),
     ...machinesAfterStart(options, state),
+    ...(unhealthy.length > 0 && { unhealthy_nodes: unhealthy }),
     waves: waves(options, state),
     rows: steps.length === 0 ? null : contract(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
     hosts: hostReports(options, machines, state),
     steps: [...stepReports(state), ...refused.map(step => stepReport(step, 'planned', null, null))],
     elsewhere: elsewhere(options, state),
-    findings: state.findings,
+    findings: [...state.findings, ...hungNodeWarnings(cluster, options.request, state.worldBefore)],
     ...(statements.length > 0 && { statements }),
     problems: withWayOut(problems),
     ...(waiting.length > 0 && { waiting: problems.length === 0 ? withWayOut(waiting) : waiting }),
@@ -131,6 +135,9 @@ export function buildRunReport(
     counters: options.counters?.() ?? {},
   };
 }
+
+const unhealthyNodeKeys = (desired: ClusterJson, world: World): string[] =>
+  unhealthyNodes(readOnlyView(desired, world)).flatMap(node => (wasNodeNeverDeployed(node) ? [] : node.key));
 
 function machinesAfterStart({ mode, desired }: ReportOptions, state: RunState): Pick<RunReport, 'machines_after'> {
   const { startsServices, skipsClusterVerification } = VERB_DESCRIPTIONS[mode];

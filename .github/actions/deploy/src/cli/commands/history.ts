@@ -4,9 +4,9 @@ import { type HistoryLayout, historySince, renderHistory } from '../../report/hi
 import { problemText } from '../../report/note-renderers.ts';
 import { readRunHistory } from '../../run/audit-records.ts';
 import { readClusterHistory } from '../../run/cluster-history.ts';
+import { prepareRunWithOptionalPassword } from '../../run/optional-password.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
-import { prepareRunWithOptionalPassword } from '../optional-password.ts';
 import { hideOptions, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';

@@ -146,7 +146,7 @@ function withoutLeader(v: ClusterView, reason: string, elsewhere: boolean): Devi
   return elsewhere ? [] : [finding('unknown', null, "the leader's rows", 'no FE was deployed yet', hint)];
 }
 
-const START_HINT = `${quoteCommand('start')} or a deploy starts it; \`maintenance: true\` at its host in cluster.yaml keeps it down.`;
+const START_HINT = `Run ${quoteCommand('start')}, or deploy. To keep it down, set \`maintenance: true\` at its host in cluster.yaml.`;
 
 const RESUME_REBOOT_HINT = `A deploy starts it. ${quoteCommand('reboot')} does too, and continues with the remaining machines.`;
 

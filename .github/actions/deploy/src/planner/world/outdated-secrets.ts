@@ -21,5 +21,5 @@ export const describeOutdatedSecrets = (variables: readonly string[]): string =>
 export const adviceForOutdatedSecrets = (verb: 'deploy' | 'restart'): Advice =>
   anyOf(
     way`${byHand('other', 'Update your shell or the GitHub secret')} before you ${RUN_AGAIN}.`,
-    way`To go back on purpose, run ${command(verb, {}, { 'revert-secrets': '' })}, or the workflow repair with the verb \`${verb}\` and \`revert-secrets\` under \`what\`.`,
+    way`To go back on purpose, run ${command(verb, {}, { 'revert-secrets': '' })}.`,
   );

@@ -1,6 +1,6 @@
 import { DeployError } from '../base/error.ts';
-import { prepareRun, prepareRunWithoutSql, type RunInput } from '../run/prepare-run.ts';
-import type { RunOptions } from '../run/run-state.ts';
+import { prepareRun, prepareRunWithoutSql, type RunInput } from './prepare-run.ts';
+import type { RunOptions } from './run-state.ts';
 
 /** Prepares a run that sees more with the StarRocks password, but can do without it. */
 export const prepareRunWithOptionalPassword = (input: RunInput): Promise<RunOptions> =>

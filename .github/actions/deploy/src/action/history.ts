@@ -1,0 +1,21 @@
+/** The mode `history`: shows who has changed what. */
+import { historySummary, renderHistory } from '../report/history-screen.ts';
+import { problemText } from '../report/note-renderers.ts';
+import { readClusterHistory } from '../run/cluster-history.ts';
+import { prepareRunWithOptionalPassword } from '../run/optional-password.ts';
+import { rejectInputsNotTaken } from '../run/verb-inputs.ts';
+import { clusterFromStepInputs, runInputFromActionInputs } from './inputs.ts';
+import { appendJobSummary, failJob, isActionInput, printToJobLog, stepInput } from './job.ts';
+import { adviseOnCluster } from './place.ts';
+
+export async function showHistory(): Promise<void> {
+  rejectInputsNotTaken('history', ['hosts'], name => (isActionInput(name) ? stepInput(name) : ''));
+  adviseOnCluster(clusterFromStepInputs().clusterYamlPath);
+
+  const options = await prepareRunWithOptionalPassword(runInputFromActionInputs('status'));
+  const { problems, ...history } = await readClusterHistory(options);
+
+  printToJobLog(renderHistory(history, 'details', Date.now()));
+  await appendJobSummary(historySummary(options.desired.cluster.cluster, history, problems, Date.now()));
+  for (const problem of problems) failJob(problemText(problem));
+}
