@@ -50,6 +50,8 @@ export interface Page {
   /** Elements that do something: none of ours do. */
   readonly acting: readonly string[];
   readonly words: string;
+  /** Pixels from the top to the end of the first paragraph with "Next:"; null if there is none. */
+  readonly nextStepEnd: number | null;
   /** Pixels by which the page is wider than the window. */
   readonly beyond: number;
 }
@@ -74,7 +76,8 @@ export async function gitHubPage(
   browser: Browser,
   markdown: string,
   folds: 'open' | 'as written' = 'as written',
+  width = WIDTH,
 ): Promise<{ readonly page: Page; readonly picture: Buffer }> {
-  const { found, picture } = await browser.look(html(markdown, folds), WIDTH);
+  const { found, picture } = await browser.look(html(markdown, folds), width);
   return { page: found as Page, picture };
 }

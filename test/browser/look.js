@@ -63,6 +63,10 @@ window.looked = (async () => {
       .filter(foreign)
       .map(one => one.outerHTML.slice(0, 100)),
     words: article.innerText,
+    nextStepEnd:
+      all('strong')
+        .find(one => text(one) === 'Next:')
+        ?.parentElement.getBoundingClientRect().bottom ?? null,
     beyond: document.documentElement.scrollWidth - document.documentElement.clientWidth,
   };
   if (document.body.dataset.folds !== 'open') {
