@@ -89,6 +89,7 @@ describe('a BE that is down', () => {
       ...drift('dead', 'silent'),
       steps,
       headline: 'starts 1 BE',
+      diagnoses: [{ node: '10.0.0.2/starrocks-be', code: 'D_STOPPED', seen: '', cause: '', todo: '' } as const],
       unhealthy_nodes: ['10.0.0.2/starrocks-be'],
     };
 

@@ -63,8 +63,11 @@ export function driftRows(report: RunReport): DriftRow[] {
   const unreached = report.hosts
     .filter(({ outcome, address }) => outcome === 'failed' && !told.has(address))
     .map(host => ({ place: host.address, description: host.why, stableId: 'not reached' }));
-  // A node that is down has a row already, so the step that would start it gets none.
-  const down = new Set(report.findings.filter(isDownFailure).map(({ node }) => node));
+  // The row of a node that is down has its diagnosis, so the step that would start the node gets no row.
+  const isDiagnosed = ({ node }: Deviation) => report.diagnoses.some(diagnosis => diagnosis.node === node);
+  const down = new Set(
+    report.findings.flatMap(found => (isDownFailure(found) && isDiagnosed(found) ? found.node : [])),
+  );
   const steps = report.steps
     .filter(({ host, service }) => !down.has(`${host}/${service}`))
     .filter(step => step.title !== stepTitle({ action: 'prepare', host: step.host, service: null }))
