@@ -94,3 +94,11 @@ it.each(['A machine in maintenance', 'A new BE', 'A machine leaves'])(
     expect(screen).not.toMatch(/health\scheck/);
   },
 );
+
+it('the log of an upgrade says before each node how far the rollout has come', () => {
+  const logs = EVERYDAY_SITUATIONS.flatMap(exchangesOf).map(({ result }) => result.progress);
+  const upgrade = logs.find(log => log.includes('upgrade starrocks-fe')) ?? '';
+  expect(upgrade.match(/^(rollout: .*|upgrade(?= starrocks-))/gm)).toEqual(
+    [1, 2, 3, 4, 5, 6].flatMap(position => [`rollout: node ${position} of 6`, 'upgrade']),
+  );
+});

@@ -9,6 +9,7 @@ import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import { feFolderOnHost } from '../remote/machine/requests.ts';
 import { addressRangeText } from '../report/addresses.ts';
+import { RolloutCounter } from '../report/rollout-counter.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
@@ -59,8 +60,14 @@ export async function applyPlan(
     totalWaitLimitMs: timeouts.jobs * 1000,
     mayInterruptJobs: mayInterrupt,
   });
-  const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) =>
-    (await jobs.waitBeforeSteps(steps, v)) || (await prepareBeforeSteps(steps));
+  const rollout = new RolloutCounter(waves.flatMap(wave => wave.steps));
+  // The position has a line of its own, which stays while the steps and waits of a node come and go.
+  const showPosition = (activity: string) => onProgress({ host: 'rollout', service: null, activity });
+  const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) => {
+    const position = rollout.begin(steps);
+    if (position !== null) showPosition(position);
+    return (await jobs.waitBeforeSteps(steps, v)) || (await prepareBeforeSteps(steps));
+  };
   const isDeploy = request.intent === 'converge';
   const recording = isDeploy ? recordingCommitFirst(fleet, () => recordCommit(cluster, machines, world)) : fleet;
   const done = await converge(cluster, recording, start, request, {
