@@ -118,7 +118,7 @@ function reasonAgainst(name: string, kind: Kind): MessageAndHint | undefined {
 function hintForReservedPath(target: string, kind: Kind): string {
   if (`${target}/`.startsWith(`${starRocksHome('be')}/lib/udf/`))
     return 'Choose a path outside /opt/starrocks, and name it in `user_function_dir` under `be_conf`.';
-  if (`${target}/`.startsWith(`${starRocksHome(kind)}/lib/`))
+  if (kind !== 'alertmanager' && `${target}/`.startsWith(`${starRocksHome(kind)}/lib/`))
     return 'Below `lib`, name each `.jar` file by itself. For other files, choose a path outside /opt/starrocks.';
   return 'Choose a path outside /opt/starrocks, /proc, /sys and /dev.';
 }
