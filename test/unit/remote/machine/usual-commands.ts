@@ -27,6 +27,7 @@ export const usual = {
     'sha256sum',
     'sleep',
     'sort',
+    'stat',
     'sync',
     'tail',
     'timeout',
