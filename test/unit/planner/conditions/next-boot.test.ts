@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
+import { FIREWALL_LETS_MACHINES_IN } from '#deploy/planner/conditions/firewall.ts';
 import { machineFixCommand } from '#deploy/remote/machine/make-change.ts';
 import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
@@ -131,3 +132,16 @@ it("`doctor` warns of the cluster's disks that /etc/fstab names by device, and o
   const { machineFacts } = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout);
   expect(machineFacts['disks_by_device']).toBe('/dev/nvme1n1 /srv;');
 });
+
+it.each([
+  ['yes', 'ufw'],
+  ['no', ''],
+])(
+  'with ENABLED=%s, `doctor` finds the firewall %j, although the unit of ufw is always active',
+  async (enabled, name) => {
+    write('etc/ufw/ufw.conf', `ENABLED=${enabled}\n`);
+    machine.fakeCommand('systemctl', '[ "$3" = ufw ]');
+    const probe = FIREWALL_LETS_MACHINES_IN.factCommands?.['firewall'];
+    expect((await machine.exec(`machine_root=${machine.root}; ${probe}`)).stdout.trim()).toBe(name);
+  },
+);

@@ -77,7 +77,7 @@ export const NODES_FOLLOW_THE_MACHINE = conditionFromShellProbes({
   checkedBefore: null,
   refusalCode: null,
   factCommands: {
-    boot_units: `[ ! -d "$machine_root/run/systemd/system" ] || { cat ${BOOT_FILES.join(' ')} | sha256sum | cut -c 1-64; timeout 5 systemctl is-enabled ${BOOT_UNITS.join(' ')}; timeout 5 systemctl is-active ${STOP_UNIT}; } 2>/dev/null | tr '\\n' ' '`,
+    boot_units: `[ ! -d "$machine_root/run/systemd/system" ] || { cat ${BOOT_FILES.map(path => `"$machine_root${path}"`).join(' ')} | sha256sum | cut -c 1-64; timeout 5 systemctl is-enabled ${BOOT_UNITS.join(' ')}; timeout 5 systemctl is-active ${STOP_UNIT}; } 2>/dev/null | tr '\\n' ' '`,
   },
   findFault: ({ boot_units }, { host }) => {
     if (boot_units === '') return `${host.address} does not run systemd.`;
