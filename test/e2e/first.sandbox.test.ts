@@ -71,7 +71,7 @@ describe('a first deploy', () => {
     await expect(cluster.run('deploy')).rejects.toMatchObject({ problem: { code: 'E_SECRET_MISSING' } });
     cluster.project.env = { KEYSTORE_PASSWORD, REGISTRY_TOKEN: 'hunter3' };
     const missing = await cluster.run('deploy');
-    expect(missing.problems[0]?.message).toContain(`${keystore} is missing there`);
+    expect(missing.problems[0]).toMatchObject({ code: 'E_FILE_MISSING', message: expect.stringContaining(keystore) });
     makeKeystore(keystore, KEYSTORE_PASSWORD);
     expectWhole(await cluster.deploy(), 2);
     const fe = host(0).engine.containers.find(({ service }) => service.name === 'starrocks-fe');

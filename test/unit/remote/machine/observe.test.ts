@@ -428,6 +428,49 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect((await look(m)).unmounted_folders).not.toContain(m.deploy);
   });
 
+  it('takes the empty state/ that Docker creates at a boot for no sign that the disk is mounted', async () => {
+    const m = machine(shell);
+    mkdirSync(join(m.deploy, 'state'), { recursive: true });
+    m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
+    writeFileSync(join(m.root, 'fstab'), `/dev/sdb ${m.deploy} ext4\n`);
+    expect((await look(m)).unmounted_folders).toContain(m.deploy);
+  });
+
+  it('reports a mounted file that is gone, or has got other content since the start of its container', async () => {
+    const m = machine(shell);
+    const file = join(m.deploy, 'keystore');
+    const machine_files = [{ host: file, container: '/keystore' }];
+    const host = { ...m.host, fe: m.host.fe && { ...m.host.fe, machine_files } };
+    const seenAfterStartAt = async (StartedAt: string) => {
+      const [usual] = inspected(1, ours);
+      const Mounts = [{ Source: file, Destination: '/keystore' }];
+      m.set('inspect', JSON.stringify([{ ...usual, Mounts, State: { ...usual?.State, StartedAt } }]));
+      const { missing_files, containers } = await look(m, host);
+      return { missing: missing_files, changed: containers[0]?.changed_files };
+    };
+    const longAgo = '2020-01-01T00:00:00Z';
+    m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
+    expect(await seenAfterStartAt(longAgo)).toEqual({ missing: [file] });
+
+    write(m, 'keystore', 'new');
+    expect(await seenAfterStartAt(longAgo)).toEqual({ changed: [file] });
+    expect(await seenAfterStartAt(new Date().toISOString())).toEqual({});
+
+    write(m, 'state/fe/mounted.sha256', `${sha256('new')}  ${file}\n`);
+    expect(await seenAfterStartAt(longAgo), 'only written again').toEqual({});
+  });
+
+  it('tells a start that Docker has failed at from a stop', async () => {
+    const m = machine(shell);
+    const [usual] = inspected(0, ours);
+    const hasFailedWith = async (error: string) => {
+      m.set('inspect', JSON.stringify([{ ...usual, State: { ...usual?.State, Status: 'exited', Error: error } }]));
+      return (await look(m)).containers[0]?.has_failed_to_start;
+    };
+    m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
+    expect([await hasFailedWith('not a directory'), await hasFailedWith('')]).toEqual([true, undefined]);
+  });
+
   it('reads state files from another version of this tool, with missing and unknown fields', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'role=FOLLOWER\n');
