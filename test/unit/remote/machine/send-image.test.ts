@@ -19,6 +19,7 @@ platform=$(printf %s "$*" | sed -n 's/.*--platform \\([^ ]*\\).*/\\1/p')
 case $1 in
   version) cat "$STORE/platform" 2>/dev/null ;;
   image)
+    [ "$2" != rm ] || exec rm "$file"
     [ -e "$file" ] || exit 1
     [ -z "$platform" ] || [ -e "$STORE/several" ] || { echo '"--platform" requires API version 1.49' >&2; exit 1; }
     found=$(grep "^$platform" "$file" | head -n 1)
@@ -29,11 +30,15 @@ case $1 in
     found=$(grep "^\${platform:-$(cat "$STORE/own")}" "$STORE/registry") || { echo "no matching manifest for $platform" >&2; exit 1; }
     if [ -e "$STORE/several" ]; then echo "$found" >>"$file"; else echo "$found" >"$file"; fi
     ;;
-  save) printf '%s\\n' "$file"; grep "^$platform" "$file" ;;
+  save)
+    [ ! -e "$STORE/damaged" ] || { echo 'content digest sha256:a: not found' >&2; exit 1; }
+    printf '%s\\n' "$file"; grep "^$platform" "$file"
+    ;;
   load)
     gzip -d >"$STORE/arrived"
     [ ! -e "$STORE/full" ] || { echo 'no space left on device' >&2; exit 1; }
     sed 1d "$STORE/arrived" >"$STORE/$(basename "$(sed 1q "$STORE/arrived")")"
+    [ ! -e "$STORE/nearly-full" ] || echo 'Error unpacking image: no space left on device'
     ;;
 esac
 `;
@@ -94,6 +99,7 @@ const connectionTo = (place: Place): SshConnection => ({
       stream.push(null);
       stream.destroy();
     });
+    child.stdout.on('data', chunk => stream.push(chunk));
     child.stdin.on('error', () => undefined);
     return { stream, stderr: child.stderr };
   },
@@ -139,6 +145,19 @@ test("the error quotes Docker's reason if a machine cannot load the sent image",
   put(`here/${NAME}`);
   put('there/full');
   expect(await send()).toBe(`The image ${IMAGE} cannot be sent to 10.0.0.1: no space left on device.`);
+});
+
+test('an image that Docker could not unpack is removed, and does not count as sent', async () => {
+  put(`here/${NAME}`);
+  put('there/nearly-full');
+  expect(await send()).toContain('Error unpacking image: no space left on device');
+  expect(existsSync(join(folder, 'there', NAME))).toBe(false);
+});
+
+test('a failed `docker save` is reported as an error of this computer', async () => {
+  put(`here/${NAME}`);
+  put('here/damaged');
+  expect(await send()).toContain('on the computer that runs this deploy: content digest sha256:a: not found');
 });
 
 describe('machines with another CPU architecture than the runner', () => {

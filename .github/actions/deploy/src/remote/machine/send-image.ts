@@ -76,6 +76,7 @@ async function load({ image, dockerSaveArgs }: LocalImage, target: Target): Prom
     const ended = await code;
     await closed;
     if (ended !== 0) throw new Error(lastLineOf(loadErrors()) || `docker load exited with ${ended}`);
+    if ((await saveCode) !== 0) throw new Error('docker save failed');
 
     // The containerd image store reports this on standard output, succeeds, and keeps an image that cannot start.
     const [unpackError] = /Error unpacking.*/.exec(loadOutput()) ?? [];
