@@ -1,5 +1,8 @@
-import { describe, expect, it } from 'vitest';
-import { withAddedHostKeys } from '#deploy/cli/host-keys.ts';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { addHostKeys, withAddedHostKeys } from '#deploy/cli/host-keys.ts';
 import { keyTypeOf, knownKeysOf, normalizeKnownHosts, parseKnownHosts } from '#deploy/remote/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
@@ -27,6 +30,13 @@ describe('adding host keys to a known_hosts file', () => {
     expect(knownKeysOf(known, '10.0.0.2', 2222).keys).toEqual([fresh]);
     expect(knownKeysOf(known, '10.0.0.1', 22).keys).toEqual(text === '' ? [] : [old]);
     expect(next.includes('\r\n')).toBe(/\r\0?\n/.test(text));
+  });
+
+  it('creates the folder of the file', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'host-keys-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    await addHostKeys(join(folder, '.github/known_hosts'), seen);
+    expect(readFileSync(join(folder, '.github/known_hosts'), 'utf8')).toContain('[10.0.0.2]:2222');
   });
 
   it('fails if the file marks the new key as revoked', () => {

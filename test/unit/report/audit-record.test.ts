@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { auditRecord } from '#deploy/report/audit-record.ts';
-import { cluster, deployed } from '../planner/plan/worlds.ts';
+import { cluster, deployed, withContainer, withMachine } from '../planner/plan/worlds.ts';
 import { report } from './sample.ts';
 
 const declared = cluster([{}, {}, {}]);
@@ -17,6 +17,20 @@ const before = (): World => {
 };
 
 describe('the record of a run', () => {
+  it("keeps Docker's count of restarts and the kernel's kill, which a reboot clears", () => {
+    const killed = withMachine(
+      withContainer(live, '10.0.0.2', 'starrocks-be', { restarts: 2 }),
+      '10.0.0.2',
+      machine => ({
+        ...machine,
+        recent_exits: { 'starrocks-be': { kernel_line: 'Killed process 812' } },
+      }),
+    );
+    expect(auditRecord(report({ mode: 'reboot' }), 'acme/infra', killed).notes).toEqual([
+      expect.stringMatching(/starrocks-be on 10\.0\.0\.2 2 times\. Killed process 812$/),
+    ]);
+  });
+
   it('holds who, when, why, the commit and plan, every step with its times, and the nodes before and after', () => {
     const told = report({
       mode: 'restart',
