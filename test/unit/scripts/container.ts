@@ -62,6 +62,7 @@ const short = {
   BE_POLL_SECONDS: '0.05',
   FE_REPORT_SECONDS: '1',
   BE_REPORT_SECONDS: '1',
+  FE_REFUSE_SECONDS: '2',
   BE_REFUSE_SECONDS: '2',
 };
 
@@ -101,6 +102,7 @@ export class ContainerRoot {
     this.write('run/conf/be/be.conf', 'be_port = ${BE_PORT}\n');
     this.write('fe/conf/hadoop_env.sh', 'kept\n');
     this.write('be/bin/start_backend.sh', '');
+    this.mountMetadataFrom('/fe/meta');
     this.feEnv({});
     this.beEnv({});
     // A start script that says how it was called and, when told so, writes metadata piece by piece.
@@ -250,6 +252,11 @@ exit 7
     );
   }
 
+  /** @param place the path of the metadata inside its file system */
+  mountMetadataFrom(place: string): void {
+    this.write('mountinfo', `610 590 254:16 ${place} ${this.path('fe/meta')} rw,relatime - ext4 /dev/vdb rw\n`);
+  }
+
   wholeMetadata(): void {
     for (const file of ['image/ROLE', 'image/VERSION', 'bdb/00000000.jdb'])
       this.write(`fe/meta/${file}`, 'clusterId=7\n');
@@ -280,6 +287,7 @@ exit 7
       env: {
         PATH: [this.path('bin'), ...this.#programs, process.env['PATH']].join(':'),
         STARROCKS_ROOT: this.root,
+        FE_MOUNTINFO: this.path('mountinfo'),
         ...(limits === 'short' ? short : { BASH_ENV: this.path('clock') }),
         ...(moment === undefined ? {} : { BASH_ENV: this.path('power'), MOMENT: String(moment) }),
       },

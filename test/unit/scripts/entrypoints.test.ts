@@ -441,6 +441,37 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         },
       );
 
+      it('exits if it is the only FE, because only a new start sees a disk that mounts late', async () => {
+        c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
+        c.write('run/state/fe/member', '7\n');
+        expect(await c.start('fe-entrypoint.sh').ended).toBe(1);
+        expect([c.starts, c.exists('run/state/fe/refused')]).toEqual([[], true]);
+      });
+
+      describe('that has run on a disk at /data', () => {
+        beforeEach(async () => {
+          c.wholeMetadata();
+          c.start('fe-entrypoint.sh');
+          await expect.poll(() => c.exists('run/state-copy/member'), { timeout: 5000 }).toBe(true);
+          c.kill();
+          for (const path of ['fe/meta/image', 'fe/meta/bdb', 'started']) rmSync(c.path(path), { recursive: true });
+          clusterIsUp();
+        });
+
+        it('does not copy the metadata to the root disk while that disk is not mounted', async () => {
+          c.mountMetadataFrom('/data/fe/meta');
+          const { ended, log } = c.start('fe-entrypoint.sh');
+          expect(await ended).toBe(1);
+          expect([c.starts, log()]).toEqual([[], expect.stringContaining('Is its disk mounted?')]);
+        });
+
+        it('joins on a new, empty disk at the same place', async () => {
+          c.start('fe-entrypoint.sh');
+          await started();
+          expect(c.starts).toEqual([joins(MASTER, '10.0.0.3')]);
+        });
+      });
+
       it.each(['run/state/fe/peers', 'run/state-copy/peers'])(
         'starts no new cluster if %s lists known FEs, even if none of them answers',
         async file => {

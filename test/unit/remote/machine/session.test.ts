@@ -984,6 +984,17 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     await s.run(activate('starrocks-be', 'old'));
   });
 
+  it('notes the content of the mounted files with which a container restarts', async () => {
+    const m = machine(shell);
+    const file = join(m.root, 'keystore');
+    m.container('starrocks-be', BE_DIGEST);
+    const s = await locked(m);
+    writeFileSync(file, 'renewed');
+    writeFileSync(join(m.deploy, 'docker-compose.yml'), `      - type: bind\n        source: ${file}\n`);
+    await s.run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
+    expect(m.read('state/be/mounted.sha256')?.trim()).toBe(`${sha256('renewed')}  ${file}`);
+  });
+
   it('restarts a container only if it is the one that the plan expects', async () => {
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
