@@ -100,6 +100,10 @@ it('the state and the logs are shown, until Ctrl-C', async () => {
   expect(await paste(logs, { exitCode: 124 })).toContain('starrocks-be');
 });
 
+it.each(['status', 'diagnose', 'doctor', 'history'])('`%s` takes other timeouts', async command => {
+  await paste(`starrocks-ha ${command} --timeouts query=120`);
+});
+
 it('the search for slow queries shows them, and no other queries', async () => {
   const now = new Date().toISOString().replace('T', ' ');
   appendFileSync(
