@@ -35,7 +35,9 @@ const startUnitEnds = () => expect.poll(startUnit, PATIENTLY).toMatch(/(?=.*=ina
 async function comesBackWithItsRow(): Promise<void> {
   await startUnitEnds();
   await vi.waitFor(() => succeeds(['status']), PATIENTLY);
-  expect(await succeeds(['sql', 'SELECT id FROM d.t'])).toContain('4711');
+  expect(await succeeds(['sql', 'SELECT COUNT(DISTINCT id) AS found FROM d.t WHERE id <= 4711'])).toMatch(
+    /found\W+1\b/,
+  );
 }
 
 async function waitsWithoutItsDisk(): Promise<void> {
@@ -48,7 +50,7 @@ async function waitsWithoutItsDisk(): Promise<void> {
     const { code, text } = await command([...words, '--details']);
     expect(code, text).not.toBe(0);
     expect(text).toContain('that is not mounted');
-    expect(text).not.toMatch(/on purpose|Somebody stopped|bug in this tool|bootstrap the cluster/);
+    expect(text).not.toMatch(/on purpose|Somebody stopped|bug in this tool|bootstraps? the cluster/);
   }
   expect((await command(['diagnose', '--json'])).text).toContain('D_NOT_MOUNTED');
 }
@@ -91,8 +93,10 @@ it("a bare Debian 13 becomes the README's first cluster", async () => {
     'sql',
     'CREATE DATABASE d; CREATE TABLE d.t (id BIGINT) PROPERTIES ("replication_num" = "1"); INSERT INTO d.t VALUES (4711)',
   ]);
+  // Under the name of StarRocks' image, it would count as a foreign FE.
+  await vm.run(`docker tag ${imageOf('fe', VERSION)} bystander`);
   await vm.run(
-    `docker run -d --name bystander --network none --restart always ${imageOf('fe', VERSION)} bash -c 'trap exit TERM; sleep 1d & wait'`,
+    "docker run -d --name bystander --network none --restart always bystander bash -c 'trap exit TERM; sleep 1d & wait'",
   );
 });
 
