@@ -238,6 +238,12 @@ describe("the free-space check of a BE's disk", () => {
     return checksOf({}, machine, from).find(one => one.check === 'disks of the BE storage')?.level;
   };
 
+  it('does not judge the root disk in place of a disk that is not mounted', () => {
+    const disks = wellMachine().disks.map(disk => ({ ...disk, free_bytes: 19e9 }));
+    const checked = checksOf({}, { ...wellMachine(), disks, unmounted_folders: disks.map(({ path }) => path) });
+    expect(checked.find(({ check }) => check === 'disks of the BE storage')?.level).toBe('unknown');
+  });
+
   it('allows as little as a tenth free from StarRocks 4.0 on, where the data cache may fill the disk', () => {
     expect([used('4.1.8', 15e9), used('4.1.8', 9e9), used('3.5.12', 15e9)]).toEqual(['ok', 'warn', 'warn']);
   });

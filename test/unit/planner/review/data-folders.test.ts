@@ -23,6 +23,12 @@ it.each([
     '/data1/be-0/storage, on the disk of /data1 (900 GB free, or more)',
   ],
   ['a machine that tells no disk', [{}], on(undefined, 30), '/opt/starrocks-ha/data (30 GB free, or more)'],
+  [
+    'a disk that is not mounted',
+    [{ data: '/data1' }],
+    (address: string) => ({ ...on('/', 30)(address), unmounted_folders: ['/data1/be-0/storage'] }),
+    '/data1/be-0/storage',
+  ],
   ['a machine that nobody saw', [{}], () => undefined, '/opt/starrocks-ha/data'],
 ])('the plan review names the data folder, and its disk if known, for %s', (_, sketches, machineAt, says) => {
   expect(describeDataFolders(cluster(sketches).hosts, machineAt)).toEqual([`Data goes to ${says}. ${later}`]);

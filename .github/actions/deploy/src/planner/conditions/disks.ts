@@ -120,7 +120,13 @@ export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
   checkedBefore: null,
   refusalCode: null,
   factCommands: null,
-  findFault: examined => describeSmallDisk(examined, foldersOf(examined.host, 'storage'), MIN_STORAGE_FREE_BYTES),
+  findFault: examined => {
+    const { host, machine } = examined;
+    const mounted = foldersOf(host, 'storage').filter(path => !machine.unmounted_folders?.includes(path));
+    return mounted.length === 0 && (machine.unmounted_folders ?? []).length > 0
+      ? null
+      : describeSmallDisk(examined, mounted, MIN_STORAGE_FREE_BYTES);
+  },
   whyItMatters: 'A BE with a full disk loads no more data.',
   fix: {
     todo: 'Free some space or add a disk: `be: { storage: [...] }`. From StarRocks 4.0 on, `datacache/` there holds copies of external tables, and shrinks by itself',

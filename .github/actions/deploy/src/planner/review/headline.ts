@@ -361,9 +361,11 @@ export function describeDataFolders(
 ): string[] {
   const storing = hosts.flatMap(storageOf);
   if (storing.length === 0) return [];
-  const disks = storing.flatMap(
-    ({ address, path }) => machineAt(address)?.disks.find(disk => disk.path === path) ?? [],
-  );
+  const disks = storing.flatMap(({ address, path }) => {
+    const machine = machineAt(address);
+    // The data does not go to the disk that is there while its own is not mounted.
+    return machine?.unmounted_folders?.includes(path) ? [] : (machine?.disks.find(disk => disk.path === path) ?? []);
+  });
   const folders = [...new Set(storing.map(({ folder }) => folder))];
   const mounts = new Set(disks.flatMap(({ mount_point }) => mount_point ?? []));
   const where = [...mounts].map(mount => (mount === '/' ? 'the root disk' : `the disk of ${mount}`));
