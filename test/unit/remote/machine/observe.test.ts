@@ -797,6 +797,12 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect(world.docker).toEqual({ known: false, cause: 'not-installed', reason: 'docker is not installed' });
   });
 
+  it('does not call Compose missing if it only answers too late', async () => {
+    const m = machine(shell);
+    m.fakeCommand('timeout', '[ "$3" != compose ] || exit 124; shift; exec "$@"');
+    expect((await look(m)).docker).toEqual({ known: false, reason: 'its daemon does not answer' });
+  });
+
   it('limits each docker command to 8 s, so that a hanging Docker does not hang the whole check', async () => {
     const m = machine(shell);
     m.set('ps', listed('starrocks-fe', 'x', ''));

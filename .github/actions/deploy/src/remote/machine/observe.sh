@@ -43,8 +43,12 @@ report_missing_tools() {
 check_find() { find / -maxdepth 0 -printf '' -quit 2>/dev/null || fact lacking 'find of GNU findutils'; }
 
 # --- docker: missing, forbidden and stopped need three different fixes
-# try_docker ARGUMENT...: sets `docker_answer` to the answer or error of docker; one that hangs must not block the rest
-try_docker() { docker_answer=$(timeout 8 docker "$@" 2>&1); }
+# try_docker ARGUMENT...: sets `docker_answer` to its answer or error, and `docker_code`; one that hangs must not block the rest
+try_docker() {
+  docker_answer=$(timeout 8 docker "$@" 2>&1)
+  docker_code=$?
+  return "$docker_code"
+}
 # ask_docker ARGUMENT...: prints the answer without warnings
 ask_docker() { timeout 8 docker "$@" 2>/dev/null; }
 # inspect_containers LIST: sets `container_ids` and `inspected` to our containers, and to hand-made ones of the same names,
@@ -70,7 +74,8 @@ find_containers() {
   elif [ -z "$is_repeat" ] && ! { try_docker version --format '{{.Server.Version}}' && engine=${docker_answer##*"$line_end"}; }; then
     fact docker-error "$(printf %.1000s "$docker_answer")"
   elif [ -z "$is_repeat" ] && ! { try_docker compose version --short && compose=${docker_answer##*"$line_end"}; }; then
-    fact docker-error no-compose
+    # 124 is the code of `timeout`, and 143 that of busybox's.
+    case $docker_code in 124 | 143) fact docker-error '' ;; *) fact docker-error no-compose ;; esac
   elif ! try_docker ps -a --no-trunc --format '{{json .}}'; then
     fact docker-error "$(printf %.1000s "$docker_answer")"
   elif container_list=$docker_answer && ! inspect_containers "$container_list"; then
