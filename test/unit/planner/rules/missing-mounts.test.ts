@@ -10,6 +10,7 @@ import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
+  emptyWorld,
   everything,
   type HostSketch,
   plannedSteps,
@@ -101,6 +102,18 @@ it("the unmounted disk of a compute node's cache is a warning, and that of a BE'
   expect(levels({ unmounted_folders: ['/data/be-0/storage'] })).toEqual([
     expect.stringMatching(/^fail missing-mount: .*\/data\/be-0\/storage/),
   ]);
+});
+
+it('a cluster without a trace is not called new while the disk of deploy_dir is not mounted', () => {
+  const hints = (world: World) => verifyCluster(three(), null, world, new Set()).map(({ hint }) => hint);
+  const bare = emptyWorld(three());
+  expect(hints(bare).join()).toContain('bootstraps');
+
+  const unmounted = lacking(bare, { unmounted_folders: ['/opt/starrocks-ha'] });
+  expect(hints(unmounted)[0]).toMatch(/^Mount the disk/);
+  expect(diagnoseCluster(three(), unmounted, new Map()).find(({ node }) => node === `${HOST}/${BE}`)?.code).toBe(
+    'D_NOT_MOUNTED',
+  );
 });
 
 describe('a node whose container has exited', () => {

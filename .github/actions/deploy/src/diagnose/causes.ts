@@ -24,7 +24,7 @@ import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
 import { findMisplacedData } from '../planner/world/misplaced-data.ts';
-import { isKeptFromStarting, missingMountsOf } from '../planner/world/missing-mounts.ts';
+import { isKeptFromStarting, missingDataDiskOf, missingMountsOf } from '../planner/world/missing-mounts.ts';
 import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/node-advice.ts';
 import {
   emptiedStorageFolders,
@@ -171,8 +171,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
     code: 'D_NOT_MOUNTED',
-    symptom: ({ node }) =>
-      node.container === null || isContainerRunning(node) ? null : (missingMountsOf(node)[0]?.message ?? null),
+    symptom: ({ node }) => {
+      if (node.container === null) return missingDataDiskOf(node)?.message ?? null;
+      return isContainerRunning(node) ? null : (missingMountsOf(node)[0]?.message ?? null);
+    },
     cause: 'The machine lacks a disk or a file that its container mounts.',
     advice: way`${byHand('mount', 'mount the disk, or put the file back')}. If the node does not start within a minute, run ${command('start')}.`,
   },

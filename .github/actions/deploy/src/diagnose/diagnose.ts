@@ -42,6 +42,7 @@ import {
   recoveringFrontend,
 } from '../planner/world/lost-majority.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
+import { missingDataDiskOf } from '../planner/world/missing-mounts.ts';
 import { USE_SUDO } from '../planner/world/node-advice.ts';
 import type { ObservedMachine, UnobservedCause } from '../planner/world/observed-machine.ts';
 import { quorumByMachines } from '../planner/world/quorum.ts';
@@ -73,7 +74,7 @@ export function diagnoseCluster(
 ): Diagnosis[] {
   const v = readOnlyView(desired, world);
   const declared = [...v.frontends, ...v.backends];
-  if (declared.length > 0 && declared.every(wasNodeNeverDeployed)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
+  if (declared.length > 0 && declared.every(isNewNode)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
   const machines = desired.hosts.flatMap(host =>
     host.maintenance ? [] : (diagnoseMachine(host, v, world.hosts[host.address]) ?? []),
   );
@@ -239,7 +240,7 @@ export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string):
  */
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
-  if (wasNodeNeverDeployed(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
+  if (isNewNode(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
   const matching = KNOWN_CAUSES.flatMap(({ code, symptom, cause, advice }): Diagnosis[] => {
     const seen = symptom(evidence);
     if (seen === null) return [];
@@ -253,6 +254,9 @@ function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   if (!isInPersistentCrashLoop(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
   return change === undefined ? own : own.map(one => afterChange(one, change));
 }
+
+const isNewNode = (node: NodeEvidence['node']): boolean =>
+  wasNodeNeverDeployed(node) && missingDataDiskOf(node) === undefined;
 
 const NOT_DEPLOYED: Omit<Diagnosis, 'node'> = {
   code: 'D_NOT_DEPLOYED',

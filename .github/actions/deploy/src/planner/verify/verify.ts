@@ -11,7 +11,7 @@ import {
 } from '../world/cluster-view.ts';
 import { isMajorityLost, lostMajorityProblem } from '../world/lost-majority.ts';
 import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
-import { isKeptFromStarting } from '../world/missing-mounts.ts';
+import { isKeptFromStarting, missingDataDiskOf } from '../world/missing-mounts.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { isDown } from '../world/node-state.ts';
 import {
@@ -142,6 +142,8 @@ function withoutLeader(v: ClusterView, reason: string, elsewhere: boolean): Devi
       : startFollowers;
     return [finding('unknown', null, "the leader's rows", reason, hint)];
   }
+  const [disk] = frontends.flatMap(node => missingDataDiskOf(node) ?? []);
+  if (disk !== undefined) return [finding('unknown', null, "the leader's rows", reason, disk.advice.hint)];
   const hint = `Run ${quoteCommand('deploy')}: it bootstraps the cluster.`;
   return elsewhere ? [] : [finding('unknown', null, "the leader's rows", 'no FE was deployed yet', hint)];
 }

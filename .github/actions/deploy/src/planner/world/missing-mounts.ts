@@ -61,6 +61,10 @@ export function missingMountsOf({ host, service, machine, container }: NodeOnMac
   return missing;
 }
 
+/** The unmounted disk of a node's data or of `deploy_dir`. It hides the traces of earlier deploys too. */
+export const missingDataDiskOf = (node: NodeOnMachine): MissingMount | undefined =>
+  missingMountsOf(node).find(({ kind }) => kind === 'data');
+
 /** Whether a node is down for another reason than somebody's stop. */
 export const isKeptFromStarting = (node: NodeOnMachine): boolean =>
   node.container?.has_failed_to_start === true || missingMountsOf(node).length > 0;
