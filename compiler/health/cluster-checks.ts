@@ -40,7 +40,8 @@ const OLDER_COPY: HealthCheck<'machine'> = {
   subject: 'machine',
   modes: 'both',
   healthyStateText: 'the data folders with which its nodes have started',
-  warnsWhen: 'when a node runs, and its machine shows an older copy in the place of its data',
+  warnsWhen:
+    'when the data folder of a running node now holds an older copy of its data, as after its disk was unmounted',
   whyItMatters: 'The node would not start again.',
   advice: manualWay('Mount the disk that is missing there.', 'mount'),
   judge: ({ address, olderCopyMessages }) =>

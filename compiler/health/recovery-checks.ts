@@ -38,7 +38,7 @@ const RECOVERY_SETTING: HealthCheck<'fe'> = {
   failsWhen: 'when an FE runs with `bdbje_reset_election_group` or `metadata_enable_recovery_mode`',
   whyItMatters:
     'With the reset flag, its next start makes a second leader. In recovery mode, a leader refuses every load.',
-  advice: anyOf('An unfinished `recover` removes it when you run that again.', DELETE_AND_RESTART),
+  advice: anyOf('If a `recover` is unfinished, run it again: it removes the setting.', DELETE_AND_RESTART),
   switchNames: RECOVERY_SETTINGS,
   judge: ({ address, settingTexts }) =>
     judgeReading(settingTexts, `the settings of the FE on ${address}`, texts => {

@@ -388,7 +388,7 @@ runs:
       means: "The run was cancelled."
       do: "Run the command again. It finishes the interrupted step."
     E_CUT_OFF:
-      means: "`history` shows this code for a run that was killed after its first step had begun."
+      means: "The run was killed after its first step had begun. Only the record in its artifact on GitHub has this code."
       do: "Deploy again, if no later run has finished."
     E_JOBS_RUNNING:
       means: "StarRocks jobs still ran after `timeouts.jobs`, and `interrupt_jobs` is `false`."
@@ -988,7 +988,7 @@ diagnoses:
       do: "Run [`starrocks-ha rejoin`](repair.md)."
     D_SECOND_CLUSTER:
       means: "An FE started empty, and bootstrapped a second cluster."
-      do: "Stop that FE, move its metadata and both files `member` aside, and deploy."
+      do: "Stop that FE. Move its metadata aside, and also the file `member` in `state/fe` and its copy in the state folder beside the metadata. Then deploy."
     D_SLOW:
       means: "The node did not answer in time."
       do: "Look again in a minute. Then read its logs, and restart it."

@@ -44,6 +44,7 @@ import lostPassword from '../../../docs/lost-password.md';
 import machines from '../../../docs/machines.md';
 import monitoring from '../../../docs/monitoring.md';
 import newAddresses from '../../../docs/new-addresses.md';
+import notTested from '../../../docs/not-tested.md';
 import objectStorage from '../../../docs/object-storage.md';
 import passwords from '../../../docs/passwords.md';
 import prepareMachines from '../../../docs/prepare-machines.md';
@@ -118,6 +119,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'machines.md': machines,
   'monitoring.md': monitoring,
   'new-addresses.md': newAddresses,
+  'not-tested.md': notTested,
   'object-storage.md': objectStorage,
   'passwords.md': passwords,
   'prepare-machines.md': prepareMachines,
