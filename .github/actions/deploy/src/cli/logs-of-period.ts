@@ -35,10 +35,12 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
   const run = await prepareRun(input, process.env, () => undefined, new AbortController().signal);
   const { cluster } = run.desired.cluster;
   for (const warning of run.warnings ?? []) printNotice(`warning: ${warning}`);
+
   const search = { sinceMs: startOfAge(since, Date.now()), text, limitBytes: LOG_LIMIT_BYTES };
   const period = since === undefined ? 'as far back as the machines keep them' : `since ${minuteText(search.sinceMs)}`;
   const scope = `the logs of ${cluster} ${period}, up to ${fileSizeText(search.limitBytes)} in all`;
   printNotice(`Reading ${scope} …`);
+
   if (out === undefined) {
     const result = await searchLogs(run, {
       ...search,
@@ -46,21 +48,28 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
       write: logPrinter(),
       onProgress: () => undefined,
     });
-    return conclude(cluster, result, gapLines(result.files));
+    return printConclusion(cluster, result, gapLines(result.files));
   }
+
   const folder = new SupportFolder(out);
   await folder.begin();
   const write: LogSearch['write'] = (name, lines) => folder.write(name, lines);
   const result = await searchLogs(run, { ...search, target: 'folder', write, onProgress: progressPrinter() });
+
   printNotice('Adding status and history …');
   const files = [...(await folder.addClusterState(input, run, search.sinceMs)), ...result.files];
-  const filter = text === '' ? '' : ` Only lines with ${JSON.stringify(text)} were taken.`;
-  await folder.finish(`These are ${scope}, collected at ${minuteText(Date.now())}.${filter}`, files);
-  if (options.json !== true && !process.stdout.isTTY)
+  const filterSentence = text === '' ? '' : ` Only lines with ${JSON.stringify(text)} were taken.`;
+  await folder.finish(`These are ${scope}, collected at ${minuteText(Date.now())}.${filterSentence}`, files);
+
+  const printsPaths = options.json !== true && !process.stdout.isTTY;
+  if (printsPaths) {
     for (const { name, bytes } of files) if (bytes > 0) printLine(join(out, name));
+  }
+
   const gaps = gapLines(files);
-  const more = gaps.length > SHOWN_GAPS ? [`… and ${gaps.length - SHOWN_GAPS} more`] : [];
-  const exitCode = conclude(cluster, result, [...gaps.slice(0, SHOWN_GAPS), ...more]);
+  const moreGapsLine = gaps.length > SHOWN_GAPS ? [`… and ${gaps.length - SHOWN_GAPS} more`] : [];
+  const exitCode = printConclusion(cluster, result, [...gaps.slice(0, SHOWN_GAPS), ...moreGapsLine]);
+
   const size = fileSizeText(files.reduce((sum, { bytes }) => sum + bytes, 0));
   printNotice(`${escapeControlCharacters(folder.indexPath)} lists the files (${size}).\n${USER_DATA_WARNING}`);
   return exitCode;
@@ -68,10 +77,12 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
 
 const minuteText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
-function conclude(cluster: string, { files, problems }: LogSearchResult, gaps: readonly string[]): number {
+function printConclusion(cluster: string, { files, problems }: LogSearchResult, gaps: readonly string[]): number {
   for (const problem of problems) printNotice(problemText(problem));
   if (gaps.length > 0) printNotice(['Cut or not read:', ...gaps].join('\n  '));
-  printNotice(`${plural(files.filter(({ kind }) => kind === 'log').length, 'log')} of ${cluster} read.`);
+
+  const logCount = files.filter(({ kind }) => kind === 'log').length;
+  printNotice(`${plural(logCount, 'log')} of ${cluster} read.`);
   return problems.length > 0 ? 1 : 0;
 }
 
@@ -81,6 +92,7 @@ function logPrinter(): LogSearch['write'] {
   process.stdout.once('close', () => {
     isClosed = true;
   });
+
   return async (name, blocks) => {
     if (isClosed) return;
     printLine(`==> ${name} <==`);
@@ -92,10 +104,10 @@ function logPrinter(): LogSearch['write'] {
 }
 
 function progressPrinter(): LogSearch['onProgress'] {
-  let lastMs = Number.NEGATIVE_INFINITY;
-  return (done, all) => {
-    if (performance.now() - lastMs < PROGRESS_MS) return;
-    lastMs = performance.now();
-    printNotice(`Copying ${fileSizeText(all)}: ${Math.floor((100 * done) / all)}%`);
+  let lastPrintMs = Number.NEGATIVE_INFINITY;
+  return (doneBytes, allBytes) => {
+    if (performance.now() - lastPrintMs < PROGRESS_MS) return;
+    lastPrintMs = performance.now();
+    printNotice(`Copying ${fileSizeText(allBytes)}: ${Math.floor((100 * doneBytes) / allBytes)}%`);
   };
 }

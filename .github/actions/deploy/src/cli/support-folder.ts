@@ -31,14 +31,16 @@ export class SupportFolder {
 
   /** Marks the folder as incomplete. It replaces the files of an earlier collection, but nobody else's. */
   async begin(): Promise<void> {
-    const isOurs = (await readFile(this.indexPath, 'utf8').catch(() => '')).startsWith(SUPPORT_INDEX_HEADING);
-    const taken = Object.values(FILES).find(name => existsSync(join(this.#path, name)));
-    if (taken !== undefined && !isOurs)
-      throw outError(`${join(this.#path, taken)} exists, and is not from this command.`);
+    const index = await readFile(this.indexPath, 'utf8').catch(() => '');
+    const isOurs = index.startsWith(SUPPORT_INDEX_HEADING);
+    const takenName = Object.values(FILES).find(name => existsSync(join(this.#path, name)));
+    if (takenName !== undefined && !isOurs)
+      throw outError(`${join(this.#path, takenName)} exists, and is not from this command.`);
 
     // In a folder with other people's files, such as the repository itself, `*` would hide those from git too.
     const isEmpty = (await readdir(this.#path).catch(() => [])).length === 0;
     if (isEmpty) await this.write('.gitignore', '*\n');
+
     await this.write(
       FILES.index,
       `${SUPPORT_INDEX_HEADING}\n\nThe collection has not finished, so files are missing or incomplete.\n`,
@@ -59,10 +61,11 @@ export class SupportFolder {
   /** Adds `status` with the tables of the nodes, the versions and `history`. A cluster that is down leaves gaps in them. */
   async addClusterState(input: ClusterCommandInput, run: RunOptions, sinceMs: number): Promise<CollectedFile[]> {
     const mask = createLogMasker(run.secrets);
-    const add = async (name: string, text: string, gaps: readonly string[]): Promise<CollectedFile> => {
+    const addFile = async (name: string, text: string, gaps: readonly string[]): Promise<CollectedFile> => {
       await this.write(name, mask(text));
       return { name, kind: 'other', bytes: Buffer.byteLength(text), gaps };
     };
+
     const context = { env: process.env, onProgress: run.onProgress, signal: run.signal };
     let failure = 'no leader has answered';
     const status = await dispatchClusterCommand({ ...input, mode: 'status', service: '' }, context).catch(error => {
@@ -70,17 +73,22 @@ export class SupportFolder {
       failure = error.problem.message;
       return null;
     });
-    const layout = { terminalWidth: Number.POSITIVE_INFINITY, showsAllColumns: true };
+
     const history = historySince(await readClusterHistory(run), sinceMs);
-    const [list, details] = (['list', 'details'] as const).map(one => renderHistory(history, one, Date.now()));
+    const list = renderHistory(history, 'list', Date.now());
+    const details = renderHistory(history, 'details', Date.now());
+
+    const layout = { terminalWidth: Number.POSITIVE_INFINITY, showsAllColumns: true };
+    const statusText = status === null ? `${failure}\n` : renderRunAsPlainText(status, 'never', layout);
+    const hasNodeTables = status !== null && status.frontends.length > 0;
+    const statusGaps = hasNodeTables
+      ? []
+      : [`lacks the tables of FEs and BEs: ${status?.problems[0]?.message ?? failure}`];
+
     return [
-      await add(
-        FILES.status,
-        status === null ? `${failure}\n` : renderRunAsPlainText(status, 'never', layout),
-        status?.frontends.length ? [] : [`lacks the tables of FEs and BEs: ${status?.problems[0]?.message ?? failure}`],
-      ),
-      await add(FILES.versions, renderVersions(run.desired.cluster.version, status), []),
-      await add(FILES.history, `${list}\nWith details:\n\n${details}`, history.gaps),
+      await addFile(FILES.status, statusText, statusGaps),
+      await addFile(FILES.versions, renderVersions(run.desired.cluster.version, status), []),
+      await addFile(FILES.history, `${list}\nWith details:\n\n${details}`, history.gaps),
     ];
   }
 

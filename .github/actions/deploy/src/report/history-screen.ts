@@ -41,29 +41,30 @@ export const historySince = (history: ClusterHistory, sinceMs: number): ClusterH
 export function renderHistory({ runs, events, gaps }: ClusterHistory, layout: HistoryLayout, nowMs: number): string {
   const isRepeat = (run: StoredRecord) =>
     FREQUENT_MODES.has(run.mode) && runs.some(({ mode, started }) => mode === run.mode && started > run.started);
-  const entries = [
-    ...runs
-      .filter(run => layout !== 'screen' || !isRepeat(run))
-      .map(run => ({
-        atMs: Date.parse(run.started),
-        lines: layout === 'details' ? [auditRecordText(run), ''] : runLines(run, nowMs),
-      })),
-    ...events.map(event => ({
-      atMs: event.latestMs,
-      lines: [...eventLines(event, nowMs), ...(layout === 'details' ? [''] : [])],
-    })),
-  ].sort((a, b) => b.atMs - a.atMs);
+  const runEntries = runs
+    .filter(run => layout !== 'screen' || !isRepeat(run))
+    .map(run => ({
+      atMs: Date.parse(run.started),
+      lines: layout === 'details' ? [auditRecordText(run), ''] : runLines(run, nowMs),
+    }));
+  const eventEntries = events.map(event => ({
+    atMs: event.latestMs,
+    lines: [...eventLines(event, nowMs), ...(layout === 'details' ? [''] : [])],
+  }));
+  const entries = [...runEntries, ...eventEntries].sort((a, b) => b.atMs - a.atMs);
+
   const footer = [...gaps, NEVER_SEEN].flatMap(text => wrapText(text, 0));
-  let room = layout === 'screen' ? SCREEN_LINES - footer.length - 2 : Number.POSITIVE_INFINITY;
-  const shown = entries.filter(({ lines }) => {
-    room -= lines.length;
-    return room >= 0;
+  let freeLines = layout === 'screen' ? SCREEN_LINES - footer.length - 2 : Number.POSITIVE_INFINITY;
+  const shownEntries = entries.filter(({ lines }) => {
+    freeLines -= lines.length;
+    return freeLines >= 0;
   });
-  const hidden = runs.length + events.length - shown.length;
+  const hiddenCount = runs.length + events.length - shownEntries.length;
+
   return [
     ...(entries.length === 0 ? ['No run and no other event was found in that time.'] : []),
-    ...shown.flatMap(({ lines }) => lines),
-    ...(hidden > 0 ? [`… and ${hidden} more. For all of a week: ${spellCommand('history --since 7d')}`] : []),
+    ...shownEntries.flatMap(({ lines }) => lines),
+    ...(hiddenCount > 0 ? [`… and ${hiddenCount} more. For all of a week: ${spellCommand('history --since 7d')}`] : []),
     ...(layout === 'details' ? [] : ['']),
     ...footer,
     '',
@@ -98,6 +99,7 @@ export function historySummary(
     problems.length === 0
       ? `## 📄 ${NOTHING_CHANGED} This is the history of ${name}.`
       : `## ❌ ${NOTHING_CHANGED} The history of ${name} is incomplete.`;
+
   const sections = [
     allOrNothingPageSection(0, [
       heading,
@@ -115,10 +117,10 @@ const byLine = (run: StoredRecord): string => `by ${personOfRun(run)} (${run.mod
 
 function runLines(run: StoredRecord, nowMs: number): string[] {
   const time = timeText(Date.parse(run.started), nowMs).padEnd(TIME_WIDTH);
-  const by = `${' '.repeat(TIME_WIDTH)}${byLine(run)}`;
+  const authorLine = `${' '.repeat(TIME_WIDTH)}${byLine(run)}`;
   return [
     ...firstLines(HEADLINE_LINES, wrapWithHangingIndent(time, changeOfRun(run))),
-    truncateToWidth(escapeControlCharacters(by), PAGE_WIDTH),
+    truncateToWidth(escapeControlCharacters(authorLine), PAGE_WIDTH),
   ];
 }
 
@@ -126,7 +128,8 @@ function runLines(run: StoredRecord, nowMs: number): string[] {
 function motiveOf({ why, mode, commit, subject, uncommitted }: StoredRecord): string {
   if (why !== null) return `: ${why}`;
   if (mode !== 'deploy' || commit === null) return '';
-  return `: ${uncommitted === true ? 'uncommitted changes' : (subject ?? `commit ${commit.slice(0, 12)}`)}`;
+  if (uncommitted === true) return ': uncommitted changes';
+  return `: ${subject ?? `commit ${commit.slice(0, 12)}`}`;
 }
 
 const eventLines = ({ text, latestMs, isTimeKnown }: UnrecordedEvent, nowMs: number): string[] =>
@@ -139,6 +142,7 @@ const eventLines = ({ text, latestMs, isTimeKnown }: UnrecordedEvent, nowMs: num
 function timeText(atMs: number, nowMs: number): string {
   const time = new Date(atMs);
   if (nowMs - atMs > HALF_A_YEAR_MS) return time.toISOString().slice(0, 10);
+
   const [, day, month, , clock = ''] = time.toUTCString().split(' ');
   return `${month} ${day} ${clock.slice(0, 5)}`;
 }

@@ -25,7 +25,8 @@ const NEVER_COLLECTED =
 
 export function fileSizeText(bytes: number): string {
   if (bytes >= 2 ** 30) return `${Number((bytes / 2 ** 30).toFixed(1))} GiB`;
-  return bytes >= 2 ** 20 ? `${Math.round(bytes / 2 ** 20)} MiB` : `${Math.ceil(bytes / 2 ** 10)} KiB`;
+  if (bytes >= 2 ** 20) return `${Math.round(bytes / 2 ** 20)} MiB`;
+  return `${Math.ceil(bytes / 2 ** 10)} KiB`;
 }
 
 export const gapLines = (files: readonly CollectedFile[]): string[] =>
@@ -34,18 +35,19 @@ export const gapLines = (files: readonly CollectedFile[]): string[] =>
 /** @param scope one sentence that says which lines were chosen */
 export function renderSupportIndex(scope: string, files: readonly CollectedFile[]): string {
   const gaps = gapLines(files);
-  const kinds = groupBy(
+  const filesByName = groupBy(
     files.filter(({ bytes }) => bytes > 0),
     ({ name }) => name.replace(/^[^/]*\//, 'HOST/'),
   );
-  const contents = [...kinds].flatMap(([name, alike]) => {
-    const hosts = alike.flatMap(one => one.name.match(/^[^/]*(?=\/)/) ?? []);
-    const size = fileSizeText(alike.reduce((sum, { bytes }) => sum + bytes, 0));
+  const contents = [...filesByName].flatMap(([name, sameNamedFiles]) => {
+    const hosts = sameNamedFiles.flatMap(file => file.name.match(/^[^/]*(?=\/)/) ?? []);
+    const size = fileSizeText(sameNamedFiles.reduce((sum, { bytes }) => sum + bytes, 0));
     return wrapWithHangingIndent(
       `${size.padStart(9)}  `,
       hosts.length === 0 ? name : `${name} of ${addressRangeText(hosts)}`,
     );
   });
+
   const paragraphs = [
     [`${SUPPORT_INDEX_HEADING} ${VERSION}`],
     wrapText(`${scope} Each log includes its rotated files, oldest first. ${USER_DATA_WARNING}`, 0),
@@ -64,7 +66,8 @@ export function renderVersions(
   rows: Pick<RunReport, 'frontends' | 'backends' | 'compute_nodes'> | null,
 ): string {
   const nodes = Object.entries({ FE: rows?.frontends, BE: rows?.backends, CN: rows?.compute_nodes }).flatMap(
-    ([Node, all = []]) => all.map(({ IP = '', Version = '' }) => ({ Node, IP, Version })),
+    ([Node, rowsOfKind = []]) => rowsOfKind.map(({ IP = '', Version = '' }) => ({ Node, IP, Version })),
   );
-  return `starrocks-ha ${VERSION}\nStarRocks in cluster.yaml: ${declared}\n${mysqlTable(nodes) || 'No FE has told which versions run.'}\n`;
+  const table = mysqlTable(nodes) || 'No FE has told which versions run.';
+  return `starrocks-ha ${VERSION}\nStarRocks in cluster.yaml: ${declared}\n${table}\n`;
 }

@@ -50,18 +50,26 @@ const TOGETHER_MS = 120_000;
 export function findUnrecordedEvents(facts: HistoryFacts): UnrecordedEvent[] {
   const nodes = [...facts.view.frontends, ...facts.view.backends];
   const sightings = [
-    ...[...facts.tracesByAddress.keys()].flatMap(host => bootOf(facts, host) ?? []),
-    ...nodes.flatMap(node => [...lastStartOrExit(facts, node), ...earlierStarts(facts, node), ...edits(facts, node)]),
+    ...[...facts.tracesByAddress.keys()].flatMap(host => unrecordedBoot(facts, host) ?? []),
+    ...nodes.flatMap(node => [
+      ...lastStartOrExit(facts, node),
+      ...earlierStarts(facts, node),
+      ...handEdits(facts, node),
+    ]),
     ...leaderChanges(facts),
     ...settingChanges(facts),
   ];
+
   const latestOf = ({ atMs, seenMs }: Sighting): number => atMs ?? seenMs ?? facts.nowMs;
   const groups: [Sighting, ...Sighting[]][] = [];
-  for (const one of sightings.toSorted((a, b) => latestOf(b) - latestOf(a))) {
-    const alike = groups.find(([first]) => first.text === one.text && latestOf(first) - latestOf(one) < TOGETHER_MS);
-    if (alike === undefined) groups.push([one]);
-    else alike.push(one);
+  for (const sighting of sightings.toSorted((a, b) => latestOf(b) - latestOf(a))) {
+    const group = groups.find(
+      ([first]) => first.text === sighting.text && latestOf(first) - latestOf(sighting) < TOGETHER_MS,
+    );
+    if (group === undefined) groups.push([sighting]);
+    else group.push(sighting);
   }
+
   return groups.map(group => {
     const hosts = [...new Set(group.map(({ host }) => host))].sort((a, b) =>
       a.localeCompare(b, 'en', { numeric: true }),
@@ -82,14 +90,20 @@ const rolloutsOn = (facts: HistoryFacts, host: string): StoredRecord[] =>
   rollouts(facts).filter(({ hosts }) => hosts.includes(host));
 
 /** Whether this time is after the oldest of these runs and in none of them. A run that holds a lock has no record yet. */
-const isBetween = ({ view }: HistoryFacts, runs: readonly StoredRecord[], atMs: number): boolean =>
-  runs.some(({ ended }) => Date.parse(ended) < atMs) &&
-  !runs.some(run => isDuring(run, atMs)) &&
-  ![...view.machines.values()].some(({ lock }) => lock !== null && Date.parse(lock.since) <= atMs);
+function isBetweenRuns({ view }: HistoryFacts, runs: readonly StoredRecord[], atMs: number): boolean {
+  const isAfterOldestRun = runs.some(({ ended }) => Date.parse(ended) < atMs);
+  if (!isAfterOldestRun || runs.some(run => isDuring(run, atMs))) return false;
 
-function bootOf(facts: HistoryFacts, host: string): (Sighting & { readonly atMs: number }) | null {
+  const isDuringUnfinishedRun = [...view.machines.values()].some(
+    ({ lock }) => lock !== null && Date.parse(lock.since) <= atMs,
+  );
+  return !isDuringUnfinishedRun;
+}
+
+function unrecordedBoot(facts: HistoryFacts, host: string): (Sighting & { readonly atMs: number }) | null {
   const atMs = facts.tracesByAddress.get(host)?.bootMs ?? null;
-  return atMs !== null && isBetween(facts, rolloutsOn(facts, host), atMs) ? { text: 'HOSTS booted', host, atMs } : null;
+  if (atMs === null || !isBetweenRuns(facts, rolloutsOn(facts, host), atMs)) return null;
+  return { text: 'HOSTS booted', host, atMs };
 }
 
 const startMsOf = ({ container, machine }: ClusterNode): number =>
@@ -99,30 +113,38 @@ const startMsOf = ({ container, machine }: ClusterNode): number =>
 const rowTimeMs = (text: string | null | undefined): number => Date.parse(`${text?.replace(' ', 'T')}Z`);
 
 /** A start that follows a boot is a part of that event. */
-function startAt(facts: HistoryFacts, { host: { address }, service }: ClusterNode, atMs: number): Sighting[] {
-  const boot = bootOf(facts, address);
-  if (boot !== null && boot.atMs <= atMs && atMs < boot.atMs + BOOT_MS) return [];
+function unrecordedStart(facts: HistoryFacts, { host: { address }, service }: ClusterNode, atMs: number): Sighting[] {
+  const boot = unrecordedBoot(facts, address);
+  const followsBoot = boot !== null && boot.atMs <= atMs && atMs < boot.atMs + BOOT_MS;
+  if (followsBoot) return [];
+
   const text = `${service.name} on HOSTS restarted`;
-  return isBetween(facts, rolloutsOn(facts, address), atMs) ? [{ text, host: address, atMs }] : [];
+  return isBetweenRuns(facts, rolloutsOn(facts, address), atMs) ? [{ text, host: address, atMs }] : [];
 }
 
 function lastStartOrExit(facts: HistoryFacts, node: ClusterNode): Sighting[] {
   const { container, machine, service, row } = node;
   const host = node.host.address;
   if (container === null || container.state === 'created') return [];
+
   const atMs = startMsOf(node);
   // A start by a person or a run resets Docker's count.
-  if (container.restarts > 0 && (container.state === 'running' || container.state === 'restarting')) {
-    const how = machine?.recent_exits?.[service.name]?.kernel_line ? 'ran out of memory' : 'crashed or was killed';
-    const count = plural(container.restarts, 'restart');
-    return [{ text: `${service.name} on HOSTS ${how} (${count} by Docker)`, host, atMs }];
+  const isRestartedByDocker =
+    container.restarts > 0 && (container.state === 'running' || container.state === 'restarting');
+  if (isRestartedByDocker) {
+    const cause = machine?.recent_exits?.[service.name]?.kernel_line ? 'ran out of memory' : 'crashed or was killed';
+    const restartCount = plural(container.restarts, 'restart');
+    return [{ text: `${service.name} on HOSTS ${cause} (${restartCount} by Docker)`, host, atMs }];
   }
-  if (container.state === 'running') return startAt(facts, node, atMs);
+
+  if (container.state === 'running') return unrecordedStart(facts, node, atMs);
+
   const mayHaveStoppedIt = ({ mode, outcome, ended, steps }: StoredRecord): boolean =>
     Date.parse(ended) > atMs &&
     (mode === 'stop' || mode === 'recover' || outcome === 'failed') &&
     steps.some(({ title, started }) => started !== null && `${title} `.includes(` ${service.name} on ${host} `));
   if (machine?.lock != null || rolloutsOn(facts, host).some(mayHaveStoppedIt)) return [];
+
   const text = `${service.name} on HOSTS is down: its container ${containerStatePhrase(container)}`;
   return [{ text, host, atMs: rowTimeMs(row?.last_heartbeat) || null }];
 }
@@ -130,22 +152,24 @@ function lastStartOrExit(facts: HistoryFacts, node: ClusterNode): Sighting[] {
 /** Docker knows only a container's last start. Each record has the start that its run has found. */
 function earlierStarts(facts: HistoryFacts, node: ClusterNode): Sighting[] {
   const { service, host } = node;
-  const starts = rollouts(facts)
-    .filter(({ started }) => Date.parse(started) < startMsOf(node))
+  const earlierRuns = rollouts(facts).filter(({ started }) => Date.parse(started) < startMsOf(node));
+  const rowsOfNode = earlierRuns
     .flatMap(({ before }) =>
       service.kind === 'fe'
         ? before.frontends
         : before.backends.filter(row => row['HeartbeatPort'] === String(service.ports.heartbeat_service_port)),
     )
-    .filter(row => row['IP'] === host.address)
-    .map(row => rowTimeMs(row['StartTime'] ?? row['LastStartTime']) - (node.machine?.clock_skew_ms ?? 0));
+    .filter(row => row['IP'] === host.address);
+  const skewMs = node.machine?.clock_skew_ms ?? 0;
+  const starts = rowsOfNode.map(row => rowTimeMs(row['StartTime'] ?? row['LastStartTime']) - skewMs);
+
   // The rows have whole seconds, so a start in a run's first second seems to be before that run.
   return [...new Set(starts)].flatMap(atMs =>
-    startAt(facts, node, atMs + 999).length > 0 ? startAt(facts, node, atMs) : [],
+    unrecordedStart(facts, node, atMs + 999).length > 0 ? unrecordedStart(facts, node, atMs) : [],
   );
 }
 
-const edits = ({ texts, tracesByAddress }: HistoryFacts, node: ClusterNode): Sighting[] =>
+const handEdits = ({ texts, tracesByAddress }: HistoryFacts, node: ClusterNode): Sighting[] =>
   changesByHand(node, texts).map(({ path, changes }) => ({
     text: `${path} on HOSTS was edited by hand: ${changes}`,
     host: node.host.address,
@@ -157,19 +181,25 @@ function leaderChanges(facts: HistoryFacts): Sighting[] {
   const runs = rollouts(facts);
   const elected = (host: string) => ({ text: `the FE on ${host} became the leader`, host });
   const logged = [...facts.tracesByAddress].flatMap(([host, { electionsMs }]) =>
-    electionsMs.filter(atMs => isBetween(facts, runs, atMs)).map(atMs => ({ ...elected(host), atMs })),
+    electionsMs.filter(atMs => isBetweenRuns(facts, runs, atMs)).map(atMs => ({ ...elected(host), atMs })),
   );
+
   const leaderIn = (rows: StoredRecord['before']['frontends'] = []) =>
     rows.find(row => row['Role'] === 'LEADER')?.['IP'];
-  const rowsNow = isBetween(facts, runs, facts.nowMs) ? facts.view.rows?.frontends.map(row => row.raw_columns) : [];
-  const inferred = runs.flatMap((run, at) => {
-    const next = runs[at - 1];
-    const [left, found] = [leaderIn(run.after.frontends), leaderIn(next?.before.frontends ?? rowsNow)];
-    if (left === undefined || found === undefined || left === found) return [];
-    const seenMs = next === undefined ? facts.nowMs : Date.parse(next.started) - 1;
-    const isLogged = logged.some(({ host, atMs }) => host === found && Date.parse(run.ended) < atMs && atMs <= seenMs);
-    return isLogged ? [] : { ...elected(found), atMs: null, seenMs };
+  const rowsNow = isBetweenRuns(facts, runs, facts.nowMs) ? facts.view.rows?.frontends.map(row => row.raw_columns) : [];
+  const inferred = runs.flatMap((run, index) => {
+    const nextRun = runs[index - 1];
+    const leaderLeft = leaderIn(run.after.frontends);
+    const leaderFound = leaderIn(nextRun?.before.frontends ?? rowsNow);
+    if (leaderLeft === undefined || leaderFound === undefined || leaderLeft === leaderFound) return [];
+
+    const seenMs = nextRun === undefined ? facts.nowMs : Date.parse(nextRun.started) - 1;
+    const isLogged = logged.some(
+      ({ host, atMs }) => host === leaderFound && Date.parse(run.ended) < atMs && atMs <= seenMs,
+    );
+    return isLogged ? [] : { ...elected(leaderFound), atMs: null, seenMs };
   });
+
   return [...logged, ...inferred];
 }
 
@@ -178,25 +208,29 @@ function settingChanges(facts: HistoryFacts): Sighting[] {
   const runs = facts.runs.filter(run => !isTaskRecord(run) || run.mode === 'restore');
   const logged = [...facts.tracesByAddress].flatMap(([host, { changes }]) =>
     changes
-      .filter(({ name, atMs }) => !SETTINGS_NODES_CHANGE_THEMSELVES.fe.has(name) && isBetween(facts, runs, atMs))
+      .filter(({ name, atMs }) => !SETTINGS_NODES_CHANGE_THEMSELVES.fe.has(name) && isBetweenRuns(facts, runs, atMs))
       .map(change => ({ ...change, host })),
   );
-  const byNode = groupBy(logged, ({ kind, host, name }) => `${kind} ${host} ${name}`);
+  const changesByNode = groupBy(logged, ({ kind, host, name }) => `${kind} ${host} ${name}`);
+
   const drifts = groupDrift(facts.view, ({ is_hand_edit, may_be_default }) => !is_hand_edit && !may_be_default).flatMap(
     ({ nodes, name, expected_value, running_value }) =>
       nodes.map(({ host: { address }, service: { kind, name: service } }) => ({
         text: `${name} ${expected_value} → ${running_value}, set by SQL or HTTP in the ${nodeNounOf(service)} on HOSTS`,
         host: address,
-        line: kind === 'fe' ? byNode.get(`config ${address} ${name}`)?.[0] : undefined,
+        line: kind === 'fe' ? changesByNode.get(`config ${address} ${name}`)?.[0] : undefined,
       })),
   );
+
+  const changesWithoutDrift = logged.filter(change => drifts.every(({ line }) => line !== change));
   return [
-    ...drifts.map(({ line, ...one }) => ({ ...one, atMs: line?.atMs ?? null })),
-    ...logged.filter(one => drifts.every(({ line }) => line !== one)).map(one => ({ ...one, text: loggedText(one) })),
+    ...drifts.map(({ line, ...drift }) => ({ ...drift, atMs: line?.atMs ?? null })),
+    ...changesWithoutDrift.map(change => ({ ...change, text: loggedText(change) })),
   ];
 }
 
-const loggedText = ({ kind, name, value, user }: LoggedChange): string =>
-  kind === 'variable'
-    ? `SET GLOBAL ${name} = ${value ?? '…'}${user === undefined ? '' : `, by ${user}`}`
-    : `${name} = ${value ?? '…'}, set by SQL or HTTP in the FE on HOSTS`;
+function loggedText({ kind, name, value, user }: LoggedChange): string {
+  const assignment = `${name} = ${value ?? '…'}`;
+  if (kind === 'config') return `${assignment}, set by SQL or HTTP in the FE on HOSTS`;
+  return `SET GLOBAL ${assignment}${user === undefined ? '' : `, by ${user}`}`;
+}

@@ -23,8 +23,9 @@ export function fallbackReportForKilledRun(report: RunReport, { provenance }: Ru
     message: 'The run was killed after its first step had started, before it could report its progress.',
     hint: 'Deploy again: the next run checks the cluster and continues.',
   });
-  const begun: RunReport = { ...report, outcome: 'failed', problems: [cutOff] };
-  return { ...begun, record: auditRecord(begun, provenance.repository, world) };
+
+  const failedReport: RunReport = { ...report, outcome: 'failed', problems: [cutOff] };
+  return { ...failedReport, record: auditRecord(failedReport, provenance.repository, world) };
 }
 
 /**
@@ -40,35 +41,42 @@ export async function recordRun(
 ): Promise<{ readonly record?: AuditRecord }> {
   const { hostsWithFreedLock } = state;
   const removedWhileUnreachable = unfinishedRemovals(cluster, state);
-  const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
-  if (hostsWithFreedLock.length === 0 && begun.length === 0) return {};
-  const subject =
-    mode === 'deploy' && provenance.commit !== '' && (await titleOfCommit(generatedFolder, provenance.commit));
+  const begunSteps = state.records.filter(({ outcome }) => outcome !== 'not-begun');
+  if (hostsWithFreedLock.length === 0 && begunSteps.length === 0) return {};
+
+  const deploysCommit = mode === 'deploy' && provenance.commit !== '';
+  const subject = deploysCommit ? await titleOfCommit(generatedFolder, provenance.commit) : '';
 
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
   const locking = hostsWithFreedLock.map(host =>
     nullOnDeployError(machines.open(host).then(session => session.lock())),
   );
   await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, Promise.all(locking));
-  const stays = (address: string | null): boolean =>
+
+  const isLockedAndStays = (address: string | null): boolean =>
     address !== null && machines.lockedHosts.has(address) && cluster.hosts.some(host => host.address === address);
-  const isCertain = begun.every(({ step, outcome }) => stays(step.host) && outcome !== 'running');
+  const areChangedHostsKnown = begunSteps.every(
+    ({ step, outcome }) => isLockedAndStays(step.host) && outcome !== 'running',
+  );
   const changedHosts = new Set([
-    ...begun.flatMap(({ step }) => step.host ?? []),
-    ...(isCertain ? [] : machines.lockedHosts),
+    ...begunSteps.flatMap(({ step }) => step.host ?? []),
+    ...(areChangedHostsKnown ? [] : machines.lockedHosts),
     ...hostsWithFreedLock.map(host => host.address),
   ]);
-  const frontendHosts = cluster.hosts.flatMap(({ address, fe }) => (fe !== null && stays(address) ? address : []));
-  const keepers = new Set([...changedHosts, ...frontendHosts]);
+  const frontendHosts = cluster.hosts.flatMap(({ address, fe }) =>
+    fe !== null && isLockedAndStays(address) ? address : [],
+  );
+  const recordHosts = new Set([...changedHosts, ...frontendHosts]);
 
   const record: AuditRecord = {
     ...redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets),
     ...(subject ? { subject: redactData(subject, secrets) } : {}),
-    ...(keepers.size > changedHosts.size && { changed_hosts: [...changedHosts] }),
+    ...(recordHosts.size > changedHosts.size && { changed_hosts: [...changedHosts] }),
     ...(removedWhileUnreachable.length > 0 && { removed_while_unreachable: removedWhileUnreachable }),
   };
-  const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
-  updateRunState(state, { notes: await awaitRecord(kept, signal) });
+
+  const writing = machines.record(recordHosts, `${JSON.stringify(record)}\n`);
+  updateRunState(state, { notes: await awaitRecord(writing, signal) });
   return { record };
 }
 
@@ -76,8 +84,9 @@ export async function recordRun(
 async function titleOfCommit(folder: string, commit: string): Promise<string> {
   const message = await gitOutput(folder, 'log', '-1', '--no-show-signature', '--format=%s%n%b', commit);
   const [subject = '', title = ''] = (message ?? '').split('\n').map(line => line.trim());
-  const [, number] = /^Merge pull request (#\d+) from /.exec(subject) ?? [];
-  return number === undefined || title === '' ? subject : `${title} (${number})`;
+
+  const [, pullRequest] = /^Merge pull request (#\d+) from /.exec(subject) ?? [];
+  return pullRequest === undefined || title === '' ? subject : `${title} (${pullRequest})`;
 }
 
 /**
@@ -104,6 +113,7 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   try {
     await machines.observeMachines();
     const runs = runsOfChosenHosts(await readRecordsOfHosts(machines, hosts), options.request);
+
     return { runs, errorsByAddress: machines.unreached };
   } finally {
     await machines.close();
@@ -120,30 +130,35 @@ export async function readRecordsOfHosts(
   machines: ClusterMachines,
   hosts: readonly CompiledHost[],
 ): Promise<StoredRecord[]> {
-  const runs = new Map<string, StoredRecord>();
-  const reached = hosts.filter(({ address, maintenance }) => !maintenance && !machines.unreached.has(address));
-  for (const host of reached) {
-    const records = await readAuditRecords(machines, host).catch(
-      error => void machines.connections.failed(host.address, error),
-    );
-    for (const record of records ?? [])
-      runs.set(runKey(record), withCopy(runs.get(runKey(record)), record, host.address));
+  const runsByKey = new Map<string, StoredRecord>();
+  const reachedHosts = hosts.filter(({ address, maintenance }) => !maintenance && !machines.unreached.has(address));
+  for (const host of reachedHosts) {
+    const records = await readAuditRecords(machines, host).catch(error => {
+      machines.connections.failed(host.address, error);
+      return [];
+    });
+    for (const record of records) {
+      const key = runKey(record);
+      runsByKey.set(key, withCopy(runsByKey.get(key), record, host.address));
+    }
   }
-  return [...runs.values()].sort(newestFirst);
+
+  return [...runsByKey.values()].sort(newestFirst);
 }
 
 /** The copies of `exec` and `doctor --fix` differ: each has the steps and the outcome of its own machine. */
-function withCopy(known: StoredRecord | undefined, copy: AuditRecord, address: string): StoredRecord {
+function withCopy(run: StoredRecord | undefined, copy: AuditRecord, address: string): StoredRecord {
   if (Array.isArray(copy.changed_hosts)) return { ...copy, hosts: copy.changed_hosts };
-  if (known === undefined) return { ...copy, hosts: [address] };
-  const others = copy.steps.filter(
-    step => !known.steps.some(one => one.title === step.title && one.outcome === step.outcome),
+  if (run === undefined) return { ...copy, hosts: [address] };
+
+  const newSteps = copy.steps.filter(
+    step => !run.steps.some(knownStep => knownStep.title === step.title && knownStep.outcome === step.outcome),
   );
   return {
-    ...known,
-    outcome: copy.outcome === 'failed' || known.outcome === 'done' ? copy.outcome : known.outcome,
-    steps: [...known.steps, ...others],
-    hosts: [...known.hosts, address],
+    ...run,
+    outcome: copy.outcome === 'failed' || run.outcome === 'done' ? copy.outcome : run.outcome,
+    steps: [...run.steps, ...newSteps],
+    hosts: [...run.hosts, address],
   };
 }
 
@@ -159,9 +174,12 @@ export async function readAuditRecords(machines: ClusterMachines, host: Compiled
 function parseRecord(text: string): AuditRecord[] {
   try {
     const record = JSON.parse(text);
-    const whole = record?.format === 1 && Date.parse(record.started) > 0 && Array.isArray(record.steps);
+    const isAuditRecord = record?.format === 1 && Date.parse(record.started) > 0 && Array.isArray(record.steps);
+
+    if (!isAuditRecord) return [];
+
     const noRows = { frontends: [], backends: [] };
-    return whole ? [{ ...record, before: record.before ?? noRows, after: record.after ?? noRows }] : [];
+    return [{ ...record, before: record.before ?? noRows, after: record.after ?? noRows }];
   } catch {
     return [];
   }

@@ -24,6 +24,7 @@ export async function readClusterHistory(
 ): Promise<ClusterHistory & { readonly problems: readonly Problem[] }> {
   const { cluster } = options.desired;
   const isChosen = (address: string) => requestIncludesHost(options.request, address);
+
   const machines = new ClusterMachines(options);
   try {
     const hosts = await machines.observeMachines();
@@ -31,6 +32,7 @@ export async function readClusterHistory(
     const unreached = [...machines.unreached];
     const { world, whyNoSettings } = await askCluster(options, machines, initialObservedState(hosts, null));
     const tracesByAddress = await readTraces(options, machines, world);
+
     const events = findUnrecordedEvents({
       view: readOnlyView(cluster, world),
       texts: desiredAndDeployedFileReaders(options.desired, world),
@@ -38,15 +40,18 @@ export async function readClusterHistory(
       tracesByAddress,
       nowMs: Date.now(),
     });
-    const unread = cluster.hosts.flatMap(({ address }) =>
+
+    const unreadSources = cluster.hosts.flatMap(({ address }) =>
       (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(what => ({ what, address })),
     );
-    const gaps = [
-      ...(whyNoSettings === null ? [] : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`]),
-      ...[...groupBy(unread, ({ what }) => what)].map(
-        ([what, all]) => `Not read, or only in part: ${what} of ${addressRangeText(all.map(one => one.address))}.`,
-      ),
-    ];
+    const settingGaps =
+      whyNoSettings === null ? [] : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`];
+    const sourceGaps = [...groupBy(unreadSources, ({ what }) => what)].map(
+      ([what, sources]) =>
+        `Not read, or only in part: ${what} of ${addressRangeText(sources.map(({ address }) => address))}.`,
+    );
+    const gaps = [...settingGaps, ...sourceGaps];
+
     return {
       runs: runsOfChosenHosts(runs, options.request),
       ...redactData({ events: events.filter(event => event.hosts.some(isChosen)), gaps }, options.secrets),
@@ -61,25 +66,31 @@ export async function readClusterHistory(
 async function askCluster(
   options: RunOptions,
   machines: ClusterMachines,
-  ofMachines: World,
+  worldOfMachines: World,
 ): Promise<{ readonly world: World; readonly whyNoSettings: string | null }> {
   const { password_env } = options.desired.cluster;
-  let world = ofMachines;
-  let why = password_env !== null && options.password === null ? `${password_env} is not set` : null;
-  const add = async (work: Promise<World>): Promise<void> => {
+  let world = worldOfMachines;
+  let failure = password_env !== null && options.password === null ? `${password_env} is not set` : null;
+  const updateWorld = async (work: Promise<World>): Promise<void> => {
     try {
       world = await work;
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
-      why ??= error.problem.message;
+      failure ??= error.problem.message;
     }
   };
-  if (why === null) await add(machines.observe(world, { machines: [], probedHosts: 'all' }));
-  if (!hasLeader(world)) return { world, whyNoSettings: why ?? 'no leader answers' };
+
+  if (failure === null) await updateWorld(machines.observe(world, { machines: [], probedHosts: 'all' }));
+  if (!hasLeader(world)) return { world, whyNoSettings: failure ?? 'no leader answers' };
+
   // A deploy reads the settings too, but does not go through all tables as `status` does.
-  await add(addFactsOfRunningNodes({ ...options, mode: 'deploy', dryRun: false }, machines, world));
-  const silent = Object.entries(world.setting_drift_by_node ?? {}).flatMap(([key, drift]) => (drift.known ? [] : key));
-  return { world, whyNoSettings: why ?? (silent.length > 0 ? `${abbreviateList(silent, 3)} did not show them` : null) };
+  await updateWorld(addFactsOfRunningNodes({ ...options, mode: 'deploy', dryRun: false }, machines, world));
+
+  const silentNodes = Object.entries(world.setting_drift_by_node ?? {}).flatMap(([key, drift]) =>
+    drift.known ? [] : key,
+  );
+  const silence = silentNodes.length > 0 ? `${abbreviateList(silentNodes, 3)} did not show them` : null;
+  return { world, whyNoSettings: failure ?? silence };
 }
 
 /** Leaves out the machines that do not answer. */
@@ -88,10 +99,10 @@ async function readTraces(
   machines: ClusterMachines,
   world: World,
 ): Promise<Map<string, MachineTraces>> {
-  const found = desired.cluster.hosts.map(async host => {
+  const entries = desired.cluster.hosts.map(async host => {
     const machine = findReachedMachine(world.hosts, host.address);
     const traces = machine && (await nullOnDeployError(readMachineTraces(machines.connections, host, machine)));
     return traces ? [[host.address, traces] as const] : [];
   });
-  return new Map((await Promise.all(found)).flat());
+  return new Map((await Promise.all(entries)).flat());
 }

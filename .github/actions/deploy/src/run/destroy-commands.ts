@@ -32,7 +32,7 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
     `#   systemctl disable --now ${BOOT_UNITS.join(' ')}`,
     '#   and delete /var/lib/starrocks-ha and',
     ...BOOT_FILES.map(path => `#   ${path}`),
-    ...selectHostsByAddress(cluster, hosts).flatMap(host => commandsOf(cluster, host)),
+    ...selectHostsByAddress(cluster, hosts).flatMap(host => commandsOfHost(cluster, host)),
     '',
   ].join('\n');
 }
@@ -73,16 +73,15 @@ const OWN_STATE = `.staged .held .lock .lock.owner state/fe state/be-cn state/hi
  * Reads the machine's records, before anything is deleted: the ids of the clusters that its nodes have joined, the
  * folders that the containers mount, the checksums of all uploads, and the paths that we have made.
  */
-const readRecords = (
-  host: CompiledHost,
-): string => `ids=$(for one in state/*/member; do head -n 1 "$one" 2>/dev/null || :; done)
-mounts=$(for one in ${nodeServicesOf(host)
-  .map(({ name }) => name)
-  .join(' ')}; do
+function readRecordsCommands(host: CompiledHost): string {
+  const containers = nodeServicesOf(host).map(({ name }) => name);
+  return `ids=$(for one in state/*/member; do head -n 1 "$one" 2>/dev/null || :; done)
+mounts=$(for one in ${containers.join(' ')}; do
   docker inspect --format '{{range .Mounts}}{{.Destination}} {{.Source}}{{"\\n"}}{{end}}' "$one" 2>/dev/null || :
 done | cut -d ' ' -f 2-)
 uploads=$(find .staged -type f -exec sha256sum {} + 2>/dev/null; cat state/uploaded state/definitions 2>/dev/null || :)
 own=$(cat state/own-paths 2>/dev/null || :)`;
+}
 
 /** The tests that show that this cluster still uses a folder. Each runs in that folder. */
 type Proof = 'has_our_id' | 'was_mounted' | 'true';
@@ -119,7 +118,7 @@ remove_uploaded() {
   done
 }`;
 
-const remove = (proof: Proof, patterns: string, ...folders: readonly string[]): string =>
+const removeCommand = (proof: Proof, patterns: string, ...folders: readonly string[]): string =>
   `remove ${proof} ${shellQuote(patterns)} ${folders.join(' \\\n  ')}`;
 
 /**
@@ -128,38 +127,46 @@ const remove = (proof: Proof, patterns: string, ...folders: readonly string[]): 
  */
 function removeFolder(host: CompiledHost, { use, path }: FilledFolder): string[] {
   if (use === 'state') return [];
-  const [folder, names] = [shellQuote(path), USUAL_NAMES[use]];
-  const aside = [`${shellQuote(`${path}/`)}starrocks-ha-moved*`, `${folder}.moved*`];
-  if (use === 'meta') return [remove('has_our_id', names, ...aside, `${folder}.aside-*`, `${folder}.copy*`, folder)];
+
+  const folder = shellQuote(path);
+  const names = USUAL_NAMES[use];
+  const movedFolders = [`${shellQuote(`${path}/`)}starrocks-ha-moved*`, `${folder}.moved*`];
+  if (use === 'meta')
+    return [removeCommand('has_our_id', names, ...movedFolders, `${folder}.aside-*`, `${folder}.copy*`, folder)];
   if (use === 'storage')
-    return [remove('has_our_id', names, ...aside, folder), `! has_marker ${folder}.retired || rm ${folder}.retired`];
+    return [
+      removeCommand('has_our_id', names, ...movedFolders, folder),
+      `! has_marker ${folder}.retired || rm ${folder}.retired`,
+    ];
+
   const needsMount = ['log', 'spill', 'cache'].includes(use) && !isInDeployDir(host, path);
-  return [remove(needsMount ? 'was_mounted' : 'true', names, folder)];
+  return [removeCommand(needsMount ? 'was_mounted' : 'true', names, folder)];
 }
 
 function removeDeployDir(host: CompiledHost): string[] {
-  const home = shellQuote(host.deploy_dir);
-  const states = nodeServicesOf(host).map(({ name }) => name.replace('starrocks-', 'state/'));
-  const parents = ['data', 'log'].flatMap(top => [
+  const deployDir = shellQuote(host.deploy_dir);
+  const stateFolders = nodeServicesOf(host).map(({ name }) => name.replace('starrocks-', 'state/'));
+  const parentFolders = ['data', 'log'].flatMap(top => [
     ...nodeServicesOf(host).map(({ name }) => `${top}/${name.replace('starrocks-', '')}`),
     top,
   ]);
+
   return [
-    `cd ${home}`,
+    `cd ${deployDir}`,
     'for name in conf/prometheus/backups.yml state/*/; do',
     `  ! is_own ${shellQuote(`${host.deploy_dir}/`)}"$name" || delete "\${name%/}"`,
     'done',
-    `rmdir ${parents.join(' ')} 2>/dev/null || :`,
+    `rmdir ${parentFolders.join(' ')} 2>/dev/null || :`,
     // These come late, because the commands can only run again while they are there. A file that an adopted container
     // or a person has put in their place was never uploaded.
     `remove_uploaded ${host.files.map(({ path }) => shellQuote(path)).join(' \\\n  ')}`,
-    `names=${shellQuote(`${states.join(' ')} ${OWN_STATE}`)}`,
+    `names=${shellQuote(`${stateFolders.join(' ')} ${OWN_STATE}`)}`,
     'for name in $names; do delete "$name"; done',
-    `rmdir ${home} 2>/dev/null || list ${home}`,
+    `rmdir ${deployDir} 2>/dev/null || list ${deployDir}`,
   ];
 }
 
-function commandsOf({ cluster }: ClusterJson, host: CompiledHost): string[] {
+function commandsOfHost({ cluster }: ClusterJson, host: CompiledHost): string[] {
   const services = [...host.be, ...(host.fe === null ? [] : [host.fe])];
   const { ssh } = host;
   const port = ssh.port === 22 ? '' : ` -p ${ssh.port}`;
@@ -167,6 +174,7 @@ function commandsOf({ cluster }: ClusterJson, host: CompiledHost): string[] {
     ssh.bastion === null
       ? ''
       : ` -J ${shellQuote(`${ssh.bastion.user}@${hostPort(ssh.bastion.host, ssh.bastion.port)}`)}`;
+
   return [
     '',
     `# ${host.address}: ${services.map(({ name }) => name).join(', ')}`,
@@ -179,7 +187,7 @@ function commandsOf({ cluster }: ClusterJson, host: CompiledHost): string[] {
     // Unset COMPOSE_FILE and COMPOSE_PROJECT_NAME: if the machine sets them, Compose would stop another project.
     // Without docker-compose.yml, it would look for one in the parent folders.
     "[ -e docker-compose.yml ] || { echo 'docker-compose.yml is missing: nothing was deleted.'; exit 1; }",
-    readRecords(host),
+    readRecordsCommands(host),
     `env -u COMPOSE_FILE -u COMPOSE_PROJECT_NAME docker compose --project-directory ${shellQuote(host.deploy_dir)} down`,
     // Compose does not know adopted containers.
     "[ ! -s state/adopted ] || cut -d ' ' -f 2 state/adopted | xargs docker rm -f",

@@ -49,19 +49,23 @@ const logOfFile = (file: string): string =>
 /** Finds the logs, and how many bytes of each the query chooses. @throws DeployError if the machine does not answer */
 export async function measureLogs(query: LogQuery, places: readonly LogPlace[]): Promise<MeasuredLog[]> {
   const output = await readText(outputOf(query, ['measure', ...places.flatMap(({ kind, place }) => [kind, place])]));
-  const sizes = [...output.matchAll(/^size (\d+) (-|\w[\w.-]*) (\d+) (?:(.*) )?(\d+) $/gm)];
-  const files = sizes.flatMap(([, number, file = '', written, error = '', bytes]) => {
-    const asked = places[Number(number)];
-    if (asked === undefined) return [];
-    const { kind, place, name } = asked;
+  const sizeLines = [...output.matchAll(/^size (\d+) (-|\w[\w.-]*) (\d+) (?:(.*) )?(\d+) $/gm)];
+
+  const files = sizeLines.flatMap(([, placeIndex, file = '', writtenSeconds, error = '', bytes]) => {
+    const logPlace = places[Number(placeIndex)];
+    if (logPlace === undefined) return [];
+
+    const { kind, place, name } = logPlace;
     const source =
       kind === 'container' || kind === 'conf'
         ? { kind, place, name }
         : { kind: 'log' as const, place: `${place}/${file}`, name: `${name}/${logOfFile(file)}` };
+
     // A file is compressed after its rotation, so its last write may be later than that of the current file.
-    const order = file === logOfFile(file) ? Number.MAX_SAFE_INTEGER : Number(written);
+    const order = file === logOfFile(file) ? Number.MAX_SAFE_INTEGER : Number(writtenSeconds);
     return { ...source, order, error: error.trim(), bytes: Number(bytes) };
   });
+
   return [...groupBy(files, ({ name }) => name)].map(([name, parts]) => ({
     name,
     parts: parts.toSorted((a, b) => a.order - b.order),
@@ -82,6 +86,7 @@ async function* outputOf(
 ): AsyncGenerator<Buffer> {
   const period = [Math.max(0, Math.floor(sinceMs / 1000)), Math.ceil(nowMs / 1000)].map(String);
   const command = ['sh', '-c', script, 'sh', ...period, text, ...task].map(shellQuote).join(' ');
+
   const stdout = new PassThrough();
   const running = await runStreamedCommand(
     connection,
@@ -92,23 +97,28 @@ async function* outputOf(
     () => stdout.end(),
     error => stdout.destroy(error),
   );
-  let start: Buffer | null = Buffer.alloc(0);
+
+  // The output up to the heading; null once the heading has passed.
+  let preamble: Buffer | null = Buffer.alloc(0);
   try {
     for await (const chunk of stdout) {
-      if (start === null) {
+      if (preamble === null) {
         yield chunk;
         continue;
       }
-      start = Buffer.concat([start, chunk]);
-      const at = start.indexOf(HEADING);
-      if (at < 0) continue;
-      yield start.subarray(at + HEADING.length);
-      start = null;
+
+      preamble = Buffer.concat([preamble, chunk]);
+      const headingAt = preamble.indexOf(HEADING);
+      if (headingAt < 0) continue;
+      yield preamble.subarray(headingAt + HEADING.length);
+      preamble = null;
     }
   } finally {
     await running.stop();
   }
-  if (start === null && (await running.exitCode) === 0) return;
+
+  const isComplete = preamble === null && (await running.exitCode) === 0;
+  if (isComplete) return;
   throw new DeployError({
     code: 'E_OBSERVE',
     host: host.address,

@@ -41,34 +41,38 @@ export async function readMachineTraces(
   host: CompiledHost,
   machine: ObservedMachine,
 ): Promise<MachineTraces> {
-  const folder = host.fe === null || machine.last_deploy === null ? null : logFolderOf(host.fe, machine);
-  const files = (machine.edited_files ?? []).map(({ path }) => `${host.deploy_dir}/${path}`);
-  const words = ['sh', '-c', script, 'sh', folder ?? '', String(SEARCH_SECONDS), ...files];
+  const logFolder = host.fe === null || machine.last_deploy === null ? null : logFolderOf(host.fe, machine);
+  const editedFiles = (machine.edited_files ?? []).map(({ path }) => `${host.deploy_dir}/${path}`);
+  const words = ['sh', '-c', script, 'sh', logFolder ?? '', String(SEARCH_SECONDS), ...editedFiles];
   const { stdout } = await connections.exec(host, words.map(shellQuote).join(' '), LIMIT_MS);
+
   const linesOf = (kind: string): string[][] =>
     stdout.split('\n').flatMap(line => (line.startsWith(`${kind} `) ? [line.split(' ').slice(1)] : []));
-  const here = (ms: number): number => ms - machine.clock_skew_ms;
-  const bootMs = bootTimeMs(linesOf('uptime').at(-1)?.join(' ') ?? '', Number(linesOf('now').at(-1)?.[0]) * 1000);
+  const toLocalClock = (ms: number): number => ms - machine.clock_skew_ms;
+
+  const uptime = linesOf('uptime').at(-1)?.join(' ') ?? '';
+  const machineNowMs = Number(linesOf('now').at(-1)?.[0]) * 1000;
+  const bootMs = bootTimeMs(uptime, machineNowMs);
+
   const changes = (['config', 'variable'] as const).flatMap(kind =>
     linesOf(kind).map(([time = '', name = '', value = '-', ...user]) => ({
       kind,
-      atMs: here(Date.parse(time)),
+      atMs: toLocalClock(Date.parse(time)),
       name,
       value: value === '-' || holdsSecret(name, value) ? null : value,
       ...(user.join('') !== '' && { user: user.join(' ') }),
     })),
   );
+  const writeTimes = linesOf('written').map(([seconds, ...pathWords]) => {
+    const pathBelowDeployDir = pathWords.join(' ').slice(host.deploy_dir.length + 1);
+    return [pathBelowDeployDir, toLocalClock(Number(seconds) * 1000)] as const;
+  });
+  const electionsMs = linesOf('leader').map(([time = '']) => toLocalClock(Date.parse(time)));
+
   return {
-    bootMs: Number.isNaN(bootMs) ? null : here(bootMs),
-    writtenMsByPath: new Map(
-      linesOf('written').map(([seconds, ...file]) => [
-        file.join(' ').slice(host.deploy_dir.length + 1),
-        here(Number(seconds) * 1000),
-      ]),
-    ),
-    electionsMs: linesOf('leader')
-      .map(([time = '']) => here(Date.parse(time)))
-      .filter(Number.isFinite),
+    bootMs: Number.isNaN(bootMs) ? null : toLocalClock(bootMs),
+    writtenMsByPath: new Map(writeTimes),
+    electionsMs: electionsMs.filter(Number.isFinite),
     changes: changes.filter(({ atMs }) => Number.isFinite(atMs)).sort((a, b) => b.atMs - a.atMs),
     unreadLogs: [...new Set(linesOf('unread').flat())],
   };

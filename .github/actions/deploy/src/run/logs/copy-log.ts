@@ -8,11 +8,11 @@ export const bytesOfLog = ({ parts }: MeasuredLog): number => parts.reduce((sum,
 
 /** Returns the size to which the largest logs are cut so that all fit into `limit`; Infinity if they fit as they are. */
 export function largestLogSize(sizes: readonly number[], limit: number): number {
-  let left = limit;
-  for (const [at, size] of sizes.toSorted((a, b) => a - b).entries()) {
-    const share = Math.floor(left / (sizes.length - at));
+  let remainingBytes = limit;
+  for (const [index, size] of sizes.toSorted((a, b) => a - b).entries()) {
+    const share = Math.floor(remainingBytes / (sizes.length - index));
     if (size > share) return share;
-    left -= size;
+    remainingBytes -= size;
   }
   return Number.POSITIVE_INFINITY;
 }
@@ -33,29 +33,38 @@ export async function* wholeLinesOfLog(
   maxBytes: number,
   { onBytes, onGap }: CopyEvents,
 ): AsyncGenerator<string> {
-  let excess = Math.max(0, bytesOfLog(log) - maxBytes);
+  let excessBytes = Math.max(0, bytesOfLog(log) - maxBytes);
   for (const part of log.parts) {
-    const skip = Math.min(excess, part.bytes);
-    excess -= skip;
-    if (skip === part.bytes) continue;
-    let [received, tooLong] = [0, 0];
+    const skipBytes = Math.min(excessBytes, part.bytes);
+    excessBytes -= skipBytes;
+    if (skipBytes === part.bytes) continue;
+
+    let receivedBytes = 0;
+    let droppedLines = 0;
     // The start of the current line; null while the rest of a line is dropped.
-    let held: Buffer[] | null = skip > 0 ? null : [];
-    let heldBytes = 0;
-    for await (const chunk of streamLogPart(query, part, skip)) {
-      received += chunk.length;
+    let lineStart: Buffer[] | null = skipBytes > 0 ? null : [];
+    let lineStartBytes = 0;
+    for await (const chunk of streamLogPart(query, part, skipBytes)) {
+      receivedBytes += chunk.length;
       onBytes(chunk.length);
+
       const end = chunk.lastIndexOf(LINE_BREAK) + 1;
       if (end > 0) {
-        const start = held === null ? chunk.indexOf(LINE_BREAK) + 1 : 0;
-        yield Buffer.concat([...(held ?? []), chunk.subarray(start, end)]).toString('utf8');
-        [held, heldBytes] = [[], 0];
+        const start = lineStart === null ? chunk.indexOf(LINE_BREAK) + 1 : 0;
+        yield Buffer.concat([...(lineStart ?? []), chunk.subarray(start, end)]).toString('utf8');
+        lineStart = [];
+        lineStartBytes = 0;
       }
-      held?.push(chunk.subarray(end));
-      heldBytes += chunk.length - end;
-      if (held !== null && heldBytes > LONGEST_LINE_MIB * 2 ** 20) [held, tooLong] = [null, tooLong + 1];
+
+      lineStart?.push(chunk.subarray(end));
+      lineStartBytes += chunk.length - end;
+      if (lineStart !== null && lineStartBytes > LONGEST_LINE_MIB * 2 ** 20) {
+        lineStart = null;
+        droppedLines += 1;
+      }
     }
-    if (tooLong > 0) onGap(`lacks ${plural(tooLong, 'line')} of more than ${LONGEST_LINE_MIB} MiB`);
-    if (received < part.bytes - skip) onGap(`${part.place} was rotated or removed while it was read`);
+
+    if (droppedLines > 0) onGap(`lacks ${plural(droppedLines, 'line')} of more than ${LONGEST_LINE_MIB} MiB`);
+    if (receivedBytes < part.bytes - skipBytes) onGap(`${part.place} was rotated or removed while it was read`);
   }
 }

@@ -47,30 +47,43 @@ export interface LogSearchResult {
  */
 export async function searchLogs(options: RunOptions, search: LogSearch): Promise<LogSearchResult> {
   refuseSecretText(search.text, options.secrets);
+
   const hosts = requestedHosts(options);
   const machines = clusterMachinesForHosts(hosts, options);
   const { connections } = machines;
   try {
-    const seen = await machines.observeMachines();
-    const measured = hosts.map(async host => {
-      const machine = findReachedMachine(seen, host.address);
+    const observedMachines = await machines.observeMachines();
+    const measuring = hosts.map(async host => {
+      const machine = findReachedMachine(observedMachines, host.address);
       if (machine === undefined) return [];
-      const skew = machine.clock_skew_ms;
-      const period = { sinceMs: search.sinceMs && search.sinceMs + skew, nowMs: Date.now() + skew };
+
+      const skewMs = machine.clock_skew_ms;
+      const period = { sinceMs: search.sinceMs && search.sinceMs + skewMs, nowMs: Date.now() + skewMs };
       const query = { connection: connections.reached(host.address), host, text: search.text, ...period };
       const places = placesOf(host, machine, options).filter(
         ({ kind }) => kind !== 'conf' || search.target === 'folder',
       );
-      const logs = await measureLogs(query, places).catch(error => void connections.failed(host.address, error));
-      return logs === undefined ? [] : [...logs, ...missingLogs(places, logs)].map(log => ({ query, log }));
+
+      try {
+        const logs = await measureLogs(query, places);
+        return [...logs, ...missingLogs(places, logs)].map(log => ({ query, log }));
+      } catch (error) {
+        connections.failed(host.address, error);
+        return [];
+      }
     });
-    const logs = (await Promise.all(measured)).flat();
-    const unread = hosts.flatMap(({ address, maintenance }): CollectedFile[] => {
+    const logs = (await Promise.all(measuring)).flat();
+
+    const unreadMachines = hosts.flatMap(({ address, maintenance }): CollectedFile[] => {
       const why = maintenance ? 'it is in maintenance' : machines.unreached.get(address)?.problem.message;
       return why === undefined ? [] : [{ name: address, kind: 'other', bytes: 0, gaps: [`not read: ${why}`] }];
     });
+
     const files = await copyLogs(logs, search, options.secrets, (address, error) => connections.failed(address, error));
-    return { files: [...unread, ...files], problems: [...machines.unreached.values()].map(({ problem }) => problem) };
+    return {
+      files: [...unreadMachines, ...files],
+      problems: [...machines.unreached.values()].map(({ problem }) => problem),
+    };
   } finally {
     await machines.close();
   }
@@ -85,20 +98,23 @@ function copyLogs(
   const sizes = logs.map(({ log }) => bytesOfLog(log));
   const maxBytes = largestLogSize(sizes, limitBytes);
   const allBytes = sizes.reduce((sum, size) => sum + Math.min(size, maxBytes), 0);
+
   let doneBytes = 0;
-  const copy = async (query: LogQuery, log: MeasuredLog): Promise<CollectedFile> => {
+  const copyLog = async (query: LogQuery, log: MeasuredLog): Promise<CollectedFile> => {
     const size = bytesOfLog(log);
     const gaps = [
       ...log.errors,
       ...(size > maxBytes ? [`cut to the newest ${fileSizeText(maxBytes)} of ${fileSizeText(size)}`] : []),
     ];
+
     let bytes = 0;
     const onBytes = (count: number): void => {
       bytes += count;
       doneBytes += count;
       onProgress(doneBytes, allBytes);
     };
-    async function* masked(): AsyncGenerator<string> {
+
+    async function* maskedLines(): AsyncGenerator<string> {
       const mask = text === '' ? createLogStreamMasker(secrets) : maskerOfMatches(secrets);
       try {
         for await (const lines of wholeLinesOfLog(query, log, maxBytes, { onBytes, onGap: gap => gaps.push(gap) }))
@@ -108,7 +124,8 @@ function copyLogs(
         gaps.push('its transfer broke off');
       }
     }
-    if (size > 0) await write(log.name, masked());
+
+    if (size > 0) await write(log.name, maskedLines());
     const isLog = log.parts.some(({ kind }) => kind !== 'conf');
     return {
       name: log.name,
@@ -117,8 +134,9 @@ function copyLogs(
       gaps: gaps.map(gap => createLogMasker(secrets)(gap)),
     };
   };
+
   const streams = new Semaphore(target === 'folder' ? STREAMS : 1);
-  return Promise.all(logs.map(({ query, log }) => streams.run(() => copy(query, log))));
+  return Promise.all(logs.map(({ query, log }) => streams.run(() => copyLog(query, log))));
 }
 
 /** The lines that a search has found do not continue each other, and each may lack the line with a secret's name. */
@@ -132,27 +150,28 @@ function placesOf(host: CompiledHost, machine: ObservedMachine, { request }: Run
   const containerOf = (name: string) => machine.containers.find(({ service }) => service === name);
   const nodes = nodeServicesOf(host).filter(({ name }) => isChosen(name));
   // An adopted container reads none of our files.
-  const ours = nodes.filter(({ name }) => containerOf(name)?.is_adopted !== true);
+  const ownNodes = nodes.filter(({ name }) => containerOf(name)?.is_adopted !== true);
   const envFiles = host.files.filter(
-    ({ path, service }) => path.endsWith('.env') && ours.some(({ name }) => service === null || service === name),
+    ({ path, service }) => path.endsWith('.env') && ownNodes.some(({ name }) => service === null || service === name),
   );
-  const places: LogPlace[] = [
-    ...allServicesOf(host)
-      .filter(({ name }) => isChosen(name) && containerOf(name) !== undefined)
-      .map(({ name }) => ({ kind: 'container' as const, place: name, name: `${name}/container.log` })),
-    ...nodes.flatMap((node): LogPlace[] => {
-      const place = logFolderOf(node, machine);
-      return place === null
-        ? []
-        : [{ kind: node.name === beServiceName('cn') ? 'cn' : node.kind, place, name: node.name }];
-    }),
-    ...[...ours.flatMap(({ name }) => confPath(host, name)), ...envFiles.map(({ path }) => path)].map(path => ({
-      kind: 'conf' as const,
-      place: `${host.deploy_dir}/${path}`,
-      name: path,
-    })),
-  ];
-  return places.map(one => ({ ...one, name: `${host.address}/${one.name}` }));
+
+  const containers = allServicesOf(host)
+    .filter(({ name }) => isChosen(name) && containerOf(name) !== undefined)
+    .map(({ name }): LogPlace => ({ kind: 'container', place: name, name: `${name}/container.log` }));
+  const logFolders = nodes.flatMap((node): LogPlace[] => {
+    const place = logFolderOf(node, machine);
+    if (place === null) return [];
+    return [{ kind: node.name === beServiceName('cn') ? 'cn' : node.kind, place, name: node.name }];
+  });
+  const confPaths = [...ownNodes.flatMap(({ name }) => confPath(host, name)), ...envFiles.map(({ path }) => path)];
+  const confFiles = confPaths.map(
+    (path): LogPlace => ({ kind: 'conf', place: `${host.deploy_dir}/${path}`, name: path }),
+  );
+
+  return [...containers, ...logFolders, ...confFiles].map(place => ({
+    ...place,
+    name: `${host.address}/${place.name}`,
+  }));
 }
 
 const MAIN_LOGS: Partial<Record<LogPlace['kind'], readonly string[]>> = {
