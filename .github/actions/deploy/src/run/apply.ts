@@ -38,10 +38,11 @@ export async function applyPlan(
   const { approval, onProgress, signal, request } = options;
   const { cluster } = options.desired;
   onProgress({ host: null, service: null, activity: null });
-  const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
+
+  const { timeouts, interrupt_jobs: mayInterruptJobs = true } = cluster;
   const { liveCluster } = machines;
   const tabletDetails = new UnhealthyTabletMonitor(leader => liveCluster.replicas.cloneError(leader));
-  const start = await waitForTabletRepairs(
+  const repairedWorld = await waitForTabletRepairs(
     buildView({ desired: cluster, world, request, progress: initialRunProgress(world) }),
     {
       onProgress,
@@ -51,40 +52,43 @@ export async function applyPlan(
       observe: (before, replicas) => machines.observe(before, { machines: [], probedHosts: 'all', replicas }),
     },
   );
-  const { fleet, prepareBeforeSteps } = startSimulatedClients(options, machines, clients, start);
+
+  const { fleet, prepareBeforeSteps } = startSimulatedClients(options, machines, clients, repairedWorld);
   const readRunningJobs = (leader: string) => liveCluster.members.runningJobs(leader);
-  const jobs = new RunningJobWaiter({
+  const jobWaiter = new RunningJobWaiter({
     readRunningJobs,
     onProgress,
     signal,
     totalWaitLimitMs: timeouts.jobs * 1000,
-    mayInterruptJobs: mayInterrupt,
+    mayInterruptJobs,
   });
   const rollout = new RolloutCounter(waves.flatMap(wave => wave.steps));
   // The position has a line of its own, which stays while the steps and waits of a node come and go.
   const showPosition = (activity: string) => onProgress({ host: 'rollout', service: null, activity });
-  const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) => {
+  const waitBeforeSteps = async (steps: readonly Step[], view: ClusterView) => {
     const position = rollout.begin(steps);
     if (position !== null) showPosition(position);
-    return (await jobs.waitBeforeSteps(steps, v)) || (await prepareBeforeSteps(steps));
+    return (await jobWaiter.waitBeforeSteps(steps, view)) || (await prepareBeforeSteps(steps));
   };
+
   const isDeploy = request.intent === 'converge';
-  const recording = isDeploy ? recordingCommitFirst(fleet, () => recordCommit(cluster, machines, world)) : fleet;
-  const done = await converge(cluster, recording, start, request, {
+  const recordingFleet = isDeploy ? recordingCommitFirst(fleet, () => recordCommit(cluster, machines, world)) : fleet;
+  const result = await converge(cluster, recordingFleet, repairedWorld, request, {
     approved: approval,
     onProgress,
     signal,
     waitBeforeSteps,
     tabletDetails,
   });
+
   const notes = [
-    ...jobs.notes,
+    ...jobWaiter.notes,
     ...machines.notes,
-    ...overdueLoadNotes(cluster, done.world, liveCluster.statements.runningLoadsWaiter.overdue),
-    ...samePasswordNotes(cluster, done.records),
-    ...oldDataNotes(cluster, done.records),
+    ...overdueLoadNotes(cluster, result.world, liveCluster.statements.runningLoadsWaiter.overdue),
+    ...samePasswordNotes(cluster, result.records),
+    ...oldDataNotes(cluster, result.records),
   ];
-  return { ...done, postponed: done.postponed ?? postponed, notes };
+  return { ...result, postponed: result.postponed ?? postponed, notes };
 }
 
 /**
@@ -98,8 +102,8 @@ export async function cleanUpAfterEarlyEnd(
   intent: 'rebalance' | 'loads',
 ): Promise<Pick<ConvergeResult, 'world' | 'records' | 'problems'>> {
   const request: RunRequest = { hosts: machines.lockedHosts, service: null, intent };
-  const policy = { approved: null, onProgress, signal };
-  const { world, records, problems } = await converge(desired.cluster, machines, start, request, policy);
+  const options = { approved: null, onProgress, signal };
+  const { world, records, problems } = await converge(desired.cluster, machines, start, request, options);
   return { world, records, problems };
 }
 
@@ -107,26 +111,34 @@ export async function cleanUpAfterEarlyEnd(
  * Returns a warning if this run has given the deploy user and root the same password. The run knows no other
  * password, so a person has to change it.
  */
-const samePasswordNotes = ({ user }: ClusterJson, records: readonly StepRecord[]): string[] =>
-  user !== undefined &&
-  records.some(({ step, outcome }) => ['user', 'password'].includes(step.action) && outcome === 'done')
-    ? [`${user} and root have the same password. Give ${user} one of its own: ${quoteCommand('password')}.`]
-    : [];
+function samePasswordNotes({ user }: ClusterJson, records: readonly StepRecord[]): string[] {
+  if (user === undefined) return [];
+
+  const hasSetPassword = records.some(
+    ({ step, outcome }) => ['user', 'password'].includes(step.action) && outcome === 'done',
+  );
+  if (!hasSetPassword) return [];
+  return [`${user} and root have the same password. Give ${user} one of its own: ${quoteCommand('password')}.`];
+}
 
 /** Returns notes on where the old data of nodes remains, and how to delete it. This program never deletes it. */
 function oldDataNotes(desired: ClusterJson, records: readonly StepRecord[]): string[] {
-  const hosts = new Map<string, string[]>();
+  const hostsByCommand = new Map<string, string[]>();
   for (const { step, outcome } of records) {
-    for (const operation of outcome === 'done' ? step.operations : []) {
-      const left = operation.kind === 'sql' ? [] : foldersLeftBehind(desired, step, operation);
-      if (operation.kind === 'sql' || left.length === 0) continue;
-      const command = `rm -rf ${left.join(' ')}`;
-      hosts.set(command, [...(hosts.get(command) ?? []), operation.host]);
+    if (outcome !== 'done') continue;
+    for (const operation of step.operations) {
+      if (operation.kind === 'sql') continue;
+      const folders = foldersLeftBehind(desired, step, operation);
+      if (folders.length === 0) continue;
+
+      const command = `rm -rf ${folders.join(' ')}`;
+      hostsByCommand.set(command, [...(hostsByCommand.get(command) ?? []), operation.host]);
     }
   }
-  return [...hosts].map(
-    ([command, on]) =>
-      `The old data stays on ${addressRangeText(on)}, and nothing uses it. When you no longer want it, delete it there: \`${command}\`.`,
+
+  return [...hostsByCommand].map(
+    ([command, hosts]) =>
+      `The old data stays on ${addressRangeText(hosts)}, and nothing uses it. When you no longer want it, delete it there: \`${command}\`.`,
   );
 }
 
@@ -136,7 +148,8 @@ function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: 
     return operation.copies.map(({ old_folder_renamed_to }) => shellLine([old_folder_renamed_to]));
   if (operation.kind === 'asideStorage')
     return operation.folders.map(folder => `${shellLine([folder])}/starrocks-ha-moved.aside-*`);
+
   if (operation.kind !== 'asideMetadata' || action !== 'rejoin') return [];
-  const here = hosts.filter(({ address }) => address === operation.host);
-  return here.map(host => `${shellLine([feFolderOnHost(host, 'meta')])}.aside-*-${operation.reason}`);
+  const rejoiningHosts = hosts.filter(({ address }) => address === operation.host);
+  return rejoiningHosts.map(host => `${shellLine([feFolderOnHost(host, 'meta')])}.aside-*-${operation.reason}`);
 }

@@ -13,17 +13,18 @@ export class GracePeriod {
   private constructor(signal: AbortSignal) {
     const begin = () => {
       this.#cancelledAtMs = performance.now();
-      for (const arm of this.#timersToStart) arm();
+      for (const startTimer of this.#timersToStart) startTimer();
       this.#timersToStart.clear();
     };
+
     if (signal.aborted) begin();
     else signal.addEventListener('abort', begin, { once: true });
   }
 
   static of(signal: AbortSignal): GracePeriod {
-    const there = GracePeriod.#periodsBySignal.get(signal) ?? new GracePeriod(signal);
-    GracePeriod.#periodsBySignal.set(signal, there);
-    return there;
+    const period = GracePeriod.#periodsBySignal.get(signal) ?? new GracePeriod(signal);
+    GracePeriod.#periodsBySignal.set(signal, period);
+    return period;
   }
 
   /**
@@ -32,17 +33,18 @@ export class GracePeriod {
   within<T>(ms: number, work: Promise<T>): Promise<T | null> {
     return new Promise((resolve, reject) => {
       let timer: NodeJS.Timeout | undefined;
-      const arm = () => {
-        const left = (this.#cancelledAtMs ?? 0) + ms - performance.now();
-        timer = setTimeout(() => resolve(null), Math.max(0, left));
+      const startTimer = () => {
+        const remainingMs = (this.#cancelledAtMs ?? 0) + ms - performance.now();
+        timer = setTimeout(() => resolve(null), Math.max(0, remainingMs));
       };
-      if (this.#cancelledAtMs === null) this.#timersToStart.add(arm);
-      else arm();
-      const over = () => {
+      if (this.#cancelledAtMs === null) this.#timersToStart.add(startTimer);
+      else startTimer();
+
+      const cancelTimer = () => {
         clearTimeout(timer);
-        this.#timersToStart.delete(arm);
+        this.#timersToStart.delete(startTimer);
       };
-      work.finally(over).then(resolve, reject);
+      work.finally(cancelTimer).then(resolve, reject);
     });
   }
 }
@@ -67,34 +69,34 @@ const cancelled = (when: string): Problem =>
     hint: 'Run it again: the next deploy finishes any step that was interrupted.',
   });
 
-export const runCancelledProblem = (what: string): Problem => cancelled(`before ${what}`);
+export const runCancelledProblem = (nextStep: string): Problem => cancelled(`before ${nextStep}`);
 
 /** The problem of a run that was cancelled while it waited for an answer. Its report still lists every begun step. */
 export const CANCELLED_DURING_WAIT_PROBLEM = cancelled('while it waited for an answer');
 
 /**
- * Waits for the main work of a run. If the work fails, passes its problem to `fails`. If the work still runs some
- * seconds after a cancellation, passes `cutShort` to `fails`. Throws only for bugs in this program.
+ * Waits for the main work of a run. If the work fails, passes its problem to `onProblem`. If the work still runs some
+ * seconds after a cancellation, passes `cutShortProblem` to `onProblem`. Throws only for bugs in this program.
  */
 export async function awaitWithCancellationDeadline(
   signal: AbortSignal,
-  story: Promise<void>,
-  cutShort: Problem,
-  fails: (problem: Problem) => void,
+  work: Promise<void>,
+  cutShortProblem: Problem,
+  onProblem: (problem: Problem) => void,
 ): Promise<void> {
-  const ended = await GracePeriod.of(signal).within(
+  const hasEnded = await GracePeriod.of(signal).within(
     CANCELLATION_DEADLINES_MS.run,
-    catchDeployError(story, fails).then(() => true),
+    catchDeployError(work, onProblem).then(() => true),
   );
-  if (ended === null) fails(cutShort);
+  if (hasEnded === null) onProblem(cutShortProblem);
 }
 
-export async function catchDeployError(work: Promise<void>, fails: (problem: Problem) => void): Promise<void> {
+export async function catchDeployError(work: Promise<void>, onProblem: (problem: Problem) => void): Promise<void> {
   try {
     await work;
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
-    fails(error.problem);
+    onProblem(error.problem);
   }
 }
 

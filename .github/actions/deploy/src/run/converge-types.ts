@@ -18,16 +18,16 @@ export interface ObservationScope {
 
 /** The interface through which the deploy loop (`converge`) observes the machines and runs operations on them. */
 export interface FleetOperations {
-  observe(before: World, what: ObservationScope): Promise<World>;
+  observe(before: World, scope: ObservationScope): Promise<World>;
   /** Returns the world with a new listing of these kinds of loads. */
   withLoads(world: World, kinds: readonly LoadKind[]): Promise<World>;
   /**
    * Runs one operation on a machine, or one SQL statement.
    * @param then pass `observe` for a step's last operation, to read the machine's new state in the same round trip
-   * @param told receives the progress of a long operation, such as `41 % of 120 GB`
+   * @param onProgress receives the progress of a long operation, such as `41 % of 120 GB`
    * @throws DeployError
    */
-  run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void>;
+  run(operation: Operation, then: 'more' | 'observe', onProgress?: (progress: string) => void): Promise<void>;
   /** Returns the last log lines of a container, with secrets redacted; '' if there are none. */
   logs(host: string, service: ServiceName, lineCount: number): Promise<string>;
   /** Addresses of the machines whose lock this run holds. */
@@ -67,25 +67,25 @@ export interface ConvergeOptions {
    * Called before steps start, to wait for StarRocks work that they would disturb, such as running loads. Returns
    * whether it has waited, or a problem if the steps must not start.
    */
-  readonly waitBeforeSteps?: (steps: readonly Step[], v: ClusterView) => Promise<boolean | Problem>;
+  readonly waitBeforeSteps?: (steps: readonly Step[], view: ClusterView) => Promise<boolean | Problem>;
   /** Adds details about unhealthy tablets to progress messages and problems. */
   readonly tabletDetails?: {
     describe(world: World): string;
-    explain(problem: Problem, v: ClusterView): Promise<Problem>;
+    explain(problem: Problem, view: ClusterView): Promise<Problem>;
   };
 }
 
 /** Returns a fleet that has these methods of its own, and passes the others on. */
 export const wrapFleet = (
   fleet: FleetOperations,
-  own: Partial<Pick<FleetOperations, 'run' | 'observe'>>,
+  overrides: Partial<Pick<FleetOperations, 'run' | 'observe'>>,
 ): FleetOperations => ({
   get lockedHosts() {
     return fleet.lockedHosts;
   },
   logs: (host, service, lineCount) => fleet.logs(host, service, lineCount),
   withLoads: (world, kinds) => fleet.withLoads(world, kinds),
-  observe: (before, what) => fleet.observe(before, what),
-  run: (operation, then, told) => fleet.run(operation, then, told),
-  ...own,
+  observe: (before, scope) => fleet.observe(before, scope),
+  run: (operation, then, onProgress) => fleet.run(operation, then, onProgress),
+  ...overrides,
 });

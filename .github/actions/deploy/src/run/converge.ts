@@ -58,12 +58,12 @@ export async function converge(
   fleet: FleetOperations,
   start: World,
   request: RunRequest,
-  policy: ConvergeOptions,
+  options: ConvergeOptions,
 ): Promise<ConvergeResult> {
-  const rounds = new ConvergeLoop(desired, fleet, start, request, policy);
+  const loop = new ConvergeLoop(desired, fleet, start, request, options);
   for (;;) {
-    const end = await rounds.one();
-    if (end !== null) return end;
+    const result = await loop.runRound();
+    if (result !== null) return result;
   }
 }
 
@@ -100,105 +100,127 @@ class ConvergeLoop {
     fleet: FleetOperations,
     start: World,
     request: RunRequest,
-    policy: ConvergeOptions,
+    options: ConvergeOptions,
   ) {
     this.#desired = desired;
     this.#fleet = fleet;
     this.#world = start;
     this.#request = request;
-    this.#options = policy;
-    this.#gracePeriod = GracePeriod.of(policy.signal);
+    this.#options = options;
+    this.#gracePeriod = GracePeriod.of(options.signal);
     this.#progress = initialRunProgress(start);
   }
 
-  async one(): Promise<ConvergeResult | null> {
-    this.#lastSeenMachines.note(this.#world);
-    const v = buildView({
+  async runRound(): Promise<ConvergeResult | null> {
+    this.#lastSeenMachines.remember(this.#world);
+    const view = buildView({
       desired: this.#desired,
       world: this.#world,
       request: this.#request,
       progress: this.#progress,
     });
-    const decision = decideNext(v);
-    if (this.#world.replicas === NOT_READ && !this.#options.signal.aborted && dependsOnReplicas(v, decision))
-      return this.#readReplicas();
-    const staleKinds = loadKindsToList(v, decision).filter(kind => !this.#freshLoadKinds.has(kind));
+    const decision = decideNext(view);
+
+    const { signal } = this.#options;
+    const needsReplicas = this.#world.replicas === NOT_READ && !signal.aborted && dependsOnReplicas(view, decision);
+    if (needsReplicas) return this.#readReplicas();
+
+    const staleKinds = loadKindsToList(view, decision).filter(kind => !this.#freshLoadKinds.has(kind));
     const actsNow = decision.kind === 'wait' || this.#isWorldFullyObserved;
-    if (staleKinds.length > 0 && actsNow && !this.#options.signal.aborted) return this.#listLoads(staleKinds);
-    if (decision.kind === 'wait') return this.#wait(decision, v);
+    if (staleKinds.length > 0 && actsNow && !signal.aborted) return this.#listLoads(staleKinds);
+
+    if (decision.kind === 'wait') return this.#wait(decision, view);
+
     if (!this.#isWorldFullyObserved) {
       this.#options.onProgress({ host: null, service: null, activity: null });
-      await this.#look({ machines: this.#world.cluster.known ? [] : 'all', probedHosts: 'all' });
+      await this.#observe({ machines: this.#world.cluster.known ? [] : 'all', probedHosts: 'all' });
       this.#isWorldFullyObserved = true;
       return null;
     }
+
     if (!onlyTogglesRepair(decision)) this.#waitTimer.end();
-    if (decision.kind === 'wave') return this.#wave(decision, v);
-    const silent =
-      this.#hasRetriedSilentMachines || this.#options.signal.aborted ? [] : this.#lastSeenMachines.silentMachines(v);
-    if (silent.length > 0) {
+    if (decision.kind === 'wave') return this.#runWave(decision, view);
+
+    const mayRetry = !this.#hasRetriedSilentMachines && !signal.aborted;
+    const silentMachines = mayRetry ? this.#lastSeenMachines.silentMachines(view) : [];
+    if (silentMachines.length > 0) {
       // Ask the machines that stopped answering once more before ending, because they may only have been slow.
       this.#hasRetriedSilentMachines = true;
-      await this.#look({ machines: silent, probedHosts: silent });
+      await this.#observe({ machines: silentMachines, probedHosts: silentMachines });
       return null;
     }
+
     if (decision.kind === 'blocked') {
-      const unreached = this.#optionalStepProblems.filter(({ host }) => host !== null && !v.machines.has(host));
-      return this.#ended(omitSideEffectsOfUnreachableHosts(decision.problems, unreached));
+      const unreached = this.#optionalStepProblems.filter(({ host }) => host !== null && !view.machines.has(host));
+      return this.#result(omitSideEffectsOfUnreachableHosts(decision.problems, unreached));
     }
-    return { ...this.#ended(this.#lastSeenMachines.silentMachineProblems(v), decision.postponed ?? []), isDone: true };
+
+    const problems = this.#lastSeenMachines.silentMachineProblems(view);
+    return { ...this.#result(problems, decision.postponed ?? []), isDone: true };
   }
 
   async #listLoads(kinds: readonly LoadKind[]): Promise<null> {
-    const begun = performance.now();
+    const startedAtMs = performance.now();
     const listing = this.#fleet.withLoads(this.#world, kinds);
     this.#world = (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, listing)) ?? this.#world;
+
     for (const kind of kinds) this.#freshLoadKinds.add(kind);
-    if (performance.now() - begun > FRESH_MS) this.#isWorldFullyObserved = false;
+    if (performance.now() - startedAtMs > FRESH_MS) this.#isWorldFullyObserved = false;
     return null;
   }
 
   async #readReplicas(): Promise<null> {
     const { onProgress } = this.#options;
     onProgress({ host: null, service: null, activity: 'checking the replicas' });
-    await this.#look({ machines: [], probedHosts: 'all', replicas: 'read' });
+    await this.#observe({ machines: [], probedHosts: 'all', replicas: 'read' });
     onProgress({ host: null, service: null, activity: null });
     this.#isWorldFullyObserved = true;
     return null;
   }
 
-  async #wait(decision: Wait, v: ClusterView): Promise<ConvergeResult | null> {
+  async #wait(decision: Wait, view: ClusterView): Promise<ConvergeResult | null> {
     const { onProgress, signal } = this.#options;
-    const tablets = decision.replica_obstacle === undefined || signal.aborted ? undefined : this.#options.tabletDetails;
-    const lag = tablets?.describe(v.world) ?? '';
-    const late = this.#waitTimer.isOver(decision) ? timeoutProblem(v, decision) : null;
-    const over = signal.aborted ? runCancelledProblem(`this was confirmed: ${decision.reason}`) : late;
-    if (over !== null && !signal.aborted) {
-      if (decision.may_take_days) return this.#endedDraining(decision, v);
-      if (decision.optional) return this.#spare([decision.reason]);
+    const showsTablets = decision.replica_obstacle !== undefined && !signal.aborted;
+    const tabletDetails = showsTablets ? this.#options.tabletDetails : undefined;
+    const lag = tabletDetails?.describe(view.world) ?? '';
+    const timeout = this.#waitTimer.isOver(decision) ? timeoutProblem(view, decision) : null;
+
+    if (timeout !== null && !signal.aborted) {
+      if (decision.may_take_days) return this.#endWhileDraining(decision, view);
+      if (decision.optional) return this.#abandon([decision.reason]);
     }
-    if (over !== null) {
-      const whole =
-        tablets?.explain(over, v) ?? addNodeDiagnosisToProblem(this.#fleet, over, nodesBeingWaitedFor(decision, v), v);
-      return this.#ended([(await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, whole)) ?? over]);
+
+    const problem = signal.aborted ? runCancelledProblem(`this was confirmed: ${decision.reason}`) : timeout;
+    if (problem !== null) {
+      const explaining =
+        tabletDetails?.explain(problem, view) ??
+        addNodeDiagnosisToProblem(this.#fleet, problem, nodesBeingWaitedFor(decision, view), view);
+      const explained = await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, explaining);
+      return this.#result([explained ?? problem]);
     }
-    const loop = decision.may_take_days
-      ? null
-      : await this.#crashLoops.findCrashingNode(this.#fleet, nodesBeingWaitedFor(decision, v), decision.limit_seconds);
-    if (loop !== null) return this.#ended([await addNodeDiagnosisToProblem(this.#fleet, loop.problem, [loop.node], v)]);
+
+    if (!decision.may_take_days) {
+      const nodes = nodesBeingWaitedFor(decision, view);
+      const crash = await this.#crashLoops.findCrashingNode(this.#fleet, nodes, decision.limit_seconds);
+      if (crash !== null)
+        return this.#result([await addNodeDiagnosisToProblem(this.#fleet, crash.problem, [crash.node], view)]);
+    }
+
     const waiting = { service: decision.service, activity: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
     // A wait for the cluster as a whole names no machine.
-    for (const host of decision.hosts_to_observe.length > 0 ? decision.hosts_to_observe : [null])
-      onProgress({ host, ...waiting });
-    this.#repeatDetector.waited();
+    const shownHosts = decision.hosts_to_observe.length > 0 ? decision.hosts_to_observe : [null];
+    for (const host of shownHosts) onProgress({ host, ...waiting });
+
+    this.#repeatDetector.noteWait();
     await sleep(decision.may_take_days || decision === WAIT_FOR_LOADS ? SLOW_POLL_MS : POLL_MS);
     this.#freshLoadKinds.clear();
-    await this.#look({
+    await this.#observe({
       machines: this.#waitTimer.machinesDue(this.#world, decision),
       // A BE that was silent once would keep the run from listing the loads.
       probedHosts: decision === WAIT_FOR_LOADS ? 'all' : decision.hosts_to_observe,
       replicas: 'poll',
     });
+
     this.#addWaitToSteps(decision);
     this.#isWorldFullyObserved = false;
     return null;
@@ -206,79 +228,86 @@ class ConvergeLoop {
 
   /** A step of the latest wave lasts for as long as the run waits for its node. */
   #addWaitToSteps(wait: Wait): void {
-    for (const [at, record] of this.#records.entries())
-      if (at >= this.#latestWaveAt && record.outcome === 'done' && isWaitForStep(wait, record.step))
-        this.#records[at] = { ...record, endedAtMs: Date.now() };
+    for (const [index, record] of this.#records.entries()) {
+      const isAwaited = index >= this.#latestWaveAt && record.outcome === 'done' && isWaitForStep(wait, record.step);
+      if (isAwaited) this.#records[index] = { ...record, endedAtMs: Date.now() };
+    }
   }
 
   /**
    * Ends a run while BEs are still being decommissioned. Observes their machines once more first, because these record
    * how long each decommission has lasted.
    */
-  async #endedDraining({ postponed = [] }: Wait, v: ClusterView): Promise<ConvergeResult> {
-    const draining = allBackends(v).filter(({ row }) => row?.system_decommissioned === true);
-    await this.#look({ machines: [...new Set(draining.map(({ host }) => host.address))], probedHosts: [] });
-    return this.#ended([], postponed);
+  async #endWhileDraining({ postponed = [] }: Wait, view: ClusterView): Promise<ConvergeResult> {
+    const draining = allBackends(view).filter(({ row }) => row?.system_decommissioned === true);
+    await this.#observe({ machines: [...new Set(draining.map(({ host }) => host.address))], probedHosts: [] });
+    return this.#result([], postponed);
   }
 
-  async #wave(decision: Wave, v: ClusterView): Promise<ConvergeResult | null> {
+  async #runWave(decision: Wave, view: ClusterView): Promise<ConvergeResult | null> {
     const { title, steps, optional } = decision;
     const { signal, waitBeforeSteps } = this.#options;
-    if (signal.aborted) return this.#notBegun(steps, runCancelledProblem(title));
-    const waited = await waitBeforeSteps?.(steps, v);
+    if (signal.aborted) return this.#endBeforeSteps(steps, runCancelledProblem(title));
+
+    const waited = await waitBeforeSteps?.(steps, view);
     this.#freshLoadKinds.clear();
-    if (typeof waited === 'object') return this.#notBegun(steps, waited);
+    if (typeof waited === 'object') return this.#endBeforeSteps(steps, waited);
     if (waited === true) {
       this.#isWorldFullyObserved = false;
       return null;
     }
-    const repeated = this.#repeatDetector.begin(decision);
-    if (repeated !== null) return this.#ended([repeated]);
-    const work = {
+
+    const repeatProblem = this.#repeatDetector.countStart(decision);
+    if (repeatProblem !== null) return this.#result([repeatProblem]);
+
+    this.#latestWaveAt = this.#records.length;
+    const problems = await runWave({
       steps,
-      view: v,
+      view,
       fleet: this.#fleet,
       progress: this.#progress,
       records: this.#records,
       options: this.#options,
-    };
-    this.#latestWaveAt = this.#records.length;
-    const problems = await runWave(work);
+    });
     this.#hasRetriedSilentMachines = false;
-    const touched = steps.flatMap(
-      ({ host, operations }) => host ?? operations.flatMap(one => (one.kind === 'sql' ? [] : one.host)),
+
+    const touchedHosts = steps.flatMap(
+      ({ host, operations }) =>
+        host ?? operations.flatMap(operation => (operation.kind === 'sql' ? [] : operation.host)),
     );
     // If an operation still runs after a cancellation, observe no machine: a busy one would not answer until it ends.
-    const busy = this.#records.some(record => record.outcome === 'running');
-    await this.#look(busy ? { machines: [], probedHosts: [] } : { machines: touched, probedHosts: 'all' });
+    const isStillRunning = this.#records.some(record => record.outcome === 'running');
+    await this.#observe(
+      isStillRunning ? { machines: [], probedHosts: [] } : { machines: touchedHosts, probedHosts: 'all' },
+    );
+
     if (problems.length === 0 || (decision.isBestEffort && !signal.aborted)) return null;
-    if (optional !== true || signal.aborted) return this.#ended(problems);
+    if (optional !== true || signal.aborted) return this.#result(problems);
     this.#optionalStepProblems.push(...problems);
-    return this.#spare(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
+    return this.#abandon(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
   }
 
   /**
    * Refreshes the observed state of the cluster. If the run is cancelled and this takes too long, keeps the old state.
    */
-  async #look(what: ObservationScope): Promise<void> {
-    this.#world =
-      (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, this.#fleet.observe(this.#world, what))) ??
-      this.#world;
+  async #observe(scope: ObservationScope): Promise<void> {
+    const observing = this.#fleet.observe(this.#world, scope);
+    this.#world = (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, observing)) ?? this.#world;
   }
 
   /** Tells the planner to skip these optional waits or nodes from now on. */
-  #spare(what: readonly string[]): null {
-    this.#progress.abandoned_waits_and_tools = [...(this.#progress.abandoned_waits_and_tools ?? []), ...what];
+  #abandon(keys: readonly string[]): null {
+    this.#progress.abandoned_waits_and_tools = [...(this.#progress.abandoned_waits_and_tools ?? []), ...keys];
     return null;
   }
 
-  #notBegun(steps: readonly Step[], why: Problem): ConvergeResult {
-    const unbegun = { outcome: 'not-begun', startedAtMs: null, endedAtMs: null } as const;
-    this.#records.push(...steps.map(step => ({ title: stepTitle(step), step, ...unbegun })));
-    return this.#ended([why]);
+  #endBeforeSteps(steps: readonly Step[], problem: Problem): ConvergeResult {
+    const notBegun = { outcome: 'not-begun', startedAtMs: null, endedAtMs: null } as const;
+    this.#records.push(...steps.map(step => ({ title: stepTitle(step), step, ...notBegun })));
+    return this.#result([problem]);
   }
 
-  #ended(problems: readonly Problem[], postponed: readonly PostponedChange[] | null = null): ConvergeResult {
+  #result(problems: readonly Problem[], postponed: readonly PostponedChange[] | null = null): ConvergeResult {
     return {
       world: this.#world,
       records: this.#records,
@@ -293,7 +322,7 @@ class LastSeenMachines {
   readonly #hosts: Record<string, World['hosts'][string]> = {};
   readonly #nodeAnswers: Record<string, World['node_answers'][string]> = {};
 
-  note({ hosts, node_answers }: World): void {
+  remember({ hosts, node_answers }: World): void {
     for (const [address, machine] of Object.entries(hosts)) if (machine.known) this.#hosts[address] = machine;
     for (const [key, answer] of Object.entries(node_answers)) {
       const [address = ''] = key.split('/');
@@ -312,19 +341,23 @@ class LastSeenMachines {
    * Returns a problem for each machine that has stopped answering. Returns [] if the run would be complete with the
    * last known state of these machines.
    */
-  silentMachineProblems(v: ClusterView): readonly Problem[] {
-    const silent = this.silentMachines(v);
+  silentMachineProblems(view: ClusterView): readonly Problem[] {
+    const silent = this.silentMachines(view);
     if (silent.length === 0) return [];
-    const hosts = { ...v.world.hosts, ...this.#hosts };
-    const answers = { ...v.world.node_answers, ...this.#nodeAnswers };
-    if (decideNext(buildView({ ...v, world: { ...v.world, hosts, node_answers: answers } })).kind === 'done') return [];
+
+    const hosts = { ...view.world.hosts, ...this.#hosts };
+    const answers = { ...view.world.node_answers, ...this.#nodeAnswers };
+    const lastSeenView = buildView({ ...view, world: { ...view.world, hosts, node_answers: answers } });
+    if (decideNext(lastSeenView).kind === 'done') return [];
+
     return silent.map(address => {
-      const machine = v.world.hosts[address];
+      const machine = view.world.hosts[address];
+      const reason = machine?.known === false ? machine.reason : '';
       return {
         code: 'E_SSH_TIMEOUT',
         host: address,
         step: null,
-        message: `${address} stopped answering before this run was done with it: ${machine?.known === false ? machine.reason : ''}.`,
+        message: `${address} stopped answering before this run was done with it: ${reason}.`,
         hint: 'Check whether the machine is overloaded, and its network. Then deploy again: the run continues where it stopped.',
       };
     });
@@ -348,24 +381,25 @@ class RepeatDetector {
   readonly #startsByWave = new Map<string, { readonly wave: Wave; readonly startCount: number }>();
 
   /** Counts a wave of steps that is about to start. Returns a problem if it has repeated too often; otherwise null. */
-  begin(wave: Wave): Problem | null {
+  countStart(wave: Wave): Problem | null {
     const key = JSON.stringify(wave.steps);
     if (!this.#startedWaves.has(key)) this.#startsByWave.clear();
     this.#startedWaves.add(key);
-    const times = (this.#startsByWave.get(key)?.startCount ?? 0) + 1;
-    this.#startsByWave.set(key, { wave, startCount: times });
-    return times > MAX_REPEATS ? withoutEffect(wave.title) : null;
+
+    const startCount = (this.#startsByWave.get(key)?.startCount ?? 0) + 1;
+    this.#startsByWave.set(key, { wave, startCount });
+    return startCount > MAX_REPEATS ? noEffectProblem(wave.title) : null;
   }
 
   /**
    * Call when the run starts waiting. Forgets the repeats of steps that toggle tablet repair, which have now worked.
    */
-  waited(): void {
+  noteWait(): void {
     for (const [key, { wave }] of this.#startsByWave) if (onlyTogglesRepair(wave)) this.#startsByWave.delete(key);
   }
 }
 
-const withoutEffect = (title: string): Problem => ({
+const noEffectProblem = (title: string): Problem => ({
   code: 'E_NO_EFFECT',
   host: null,
   step: title,

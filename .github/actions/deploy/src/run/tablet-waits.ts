@@ -28,22 +28,28 @@ export class UnhealthyTabletMonitor {
   /** Describes the unhealthy tablets, such as `shop.orders lags by 12 versions (shrinking)`, or why they are unknown. */
   describe({ replicas }: World): string {
     if (!replicas.known) return replicas.reason;
-    const [atMs, map] = [performance.now(), replicas.value];
-    if (this.#last === null || (this.#last.map !== map && atMs - this.#last.atMs >= this.#describeEveryMs))
-      this.#last = { atMs, map, description: lagText(map, this.#last?.map.versions_behind_by_table ?? {}) };
+
+    const atMs = performance.now();
+    const map = replicas.value;
+    const last = this.#last;
+    const isStillFresh = last !== null && (last.map === map || atMs - last.atMs < this.#describeEveryMs);
+    if (isStillFresh) return last.description;
+
+    this.#last = { atMs, map, description: lagText(map, last?.map.versions_behind_by_table ?? {}) };
     return this.#last.description;
   }
 
   /** Extends the problem of a timed-out wait for tablets: names the affected tables, and quotes the scheduler. */
-  async explain(problem: Problem, v: ClusterView): Promise<Problem> {
-    const { replicas } = v.world;
+  async explain(problem: Problem, view: ClusterView): Promise<Problem> {
+    const { replicas } = view.world;
     if (!replicas.known) return problem;
-    const error = v.rows?.leader == null ? null : await this.#readCloneError(v.rows.leader);
-    const says = error === null ? '' : `StarRocks' tablet scheduler says: "${error}". `;
+
+    const error = view.rows?.leader == null ? null : await this.#readCloneError(view.rows.leader);
+    const schedulerQuote = error === null ? '' : `StarRocks' tablet scheduler says: "${error}". `;
     return {
       ...problem,
-      message: `${problem.message} Of the tables, ${this.describe(v.world)}.`,
-      hint: `${says}${problem.hint}`,
+      message: `${problem.message} Of the tables, ${this.describe(view.world)}.`,
+      hint: `${schedulerQuote}${problem.hint}`,
     };
   }
 }
@@ -54,12 +60,18 @@ function lagText(
 ): string {
   const lags = Object.entries(versions_behind_by_table).sort(([, a], [, b]) => b - a);
   const lagging = lags.map(([table, lag]) => {
-    const was = earlier[table];
-    const trend = was === undefined ? '' : ` (${lag < was ? 'shrinking' : lag > was ? 'growing' : 'unchanged'})`;
+    const earlierLag = earlier[table];
+    const trend = earlierLag === undefined ? '' : ` (${trendOfLag(lag, earlierLag)})`;
     return `${table} lags by ${plural(lag, 'version')}${trend}`;
   });
+
   const lacking = tablesOfGroups(unhealthy).filter(table => !(table in versions_behind_by_table));
   return abbreviateList([...lagging, ...lacking.map(table => `${table} waits for new replicas`)], TABLES_SHOWN);
+}
+
+function trendOfLag(lag: number, earlierLag: number): string {
+  if (lag < earlierLag) return 'shrinking';
+  return lag > earlierLag ? 'growing' : 'unchanged';
 }
 
 interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal' | 'tabletDetails'> {
@@ -75,38 +87,45 @@ interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal
  * run would otherwise treat the tablets that still lack a replica as permanently unhealthy.
  * @returns the world after the wait
  */
-export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOptions): Promise<World> {
+export async function waitForTabletRepairs(view: ClusterView, options: RepairWaitOptions): Promise<World> {
   const { steps, observe, onProgress, signal, tabletDetails, noRepairLimitMs = 60_000, pollMs = 2000 } = options;
+
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
-  if (!v.backends.some(node => stops.has(node.key) && !isComputeNode(node))) return v.world;
-  let { world } = v;
-  let left = repairable(v);
+  const stopsBackendWithTablets = view.backends.some(node => stops.has(node.key) && !isComputeNode(node));
+  if (!stopsBackendWithTablets) return view.world;
+
+  let { world } = view;
+  let tabletsLeft = countRepairableTablets(view);
   // Measure progress against the lowest count so far, because loads make tablets unhealthy for a moment.
-  let fewest = left;
-  for (let since = performance.now(); left > 0 && performance.now() - since < noRepairLimitMs && !signal.aborted; ) {
+  let fewestTablets = tabletsLeft;
+  let lastRepairAtMs = performance.now();
+  while (tabletsLeft > 0 && performance.now() - lastRepairAtMs < noRepairLimitMs && !signal.aborted) {
     const lag = tabletDetails?.describe(world) ?? '';
     onProgress({
       host: null,
       service: null,
-      activity: `waiting while StarRocks repairs ${plural(left, 'tablet')}${lag && `: ${lag}`}`,
+      activity: `waiting while StarRocks repairs ${plural(tabletsLeft, 'tablet')}${lag && `: ${lag}`}`,
     });
+
     await sleep(pollMs);
     world = await observe(world, 'poll');
-    left = repairable(buildView({ ...v, world, progress: initialRunProgress(world) }));
-    if (left < fewest) since = performance.now();
-    fewest = Math.min(fewest, left);
+    tabletsLeft = countRepairableTablets(buildView({ ...view, world, progress: initialRunProgress(world) }));
+
+    if (tabletsLeft < fewestTablets) lastRepairAtMs = performance.now();
+    fewestTablets = Math.min(fewestTablets, tabletsLeft);
   }
+
   // The first step may start from this world, so it must cover all tables.
-  return world === v.world || signal.aborted ? world : observe(world, 'read');
+  return world === view.world || signal.aborted ? world : observe(world, 'read');
 }
 
 /** Number of unhealthy tablets that StarRocks can repair now. */
-function repairable({ desired, progress, rows, frontends }: ClusterView): number {
+function countRepairableTablets({ desired, progress, rows, frontends }: ClusterView): number {
   // Tablet repair is switched off during an upgrade or downgrade. An unhealthy-tablet count that is saved on an FE's
   // machine shows that one is in progress.
-  const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined);
-  const isShort =
+  const isRepairOff = frontends.some(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined);
+  const lacksBackends =
     countBackendsAcceptingTablets(rows?.backends ?? []) < desired.default_replication_num ||
     (progress.initially_dead_backend_ids?.size ?? 0) > 0;
-  return isHeld || isShort ? 0 : progress.unhealthy_tablets_before;
+  return isRepairOff || lacksBackends ? 0 : progress.unhealthy_tablets_before;
 }

@@ -36,14 +36,15 @@ export class WaitTimer {
   isOver({
     reason,
     limit_seconds,
-    tablets_left: left = Number.POSITIVE_INFINITY,
+    tablets_left: tabletsLeft = Number.POSITIVE_INFINITY,
   }: Extract<PlannerDecision, { kind: 'wait' }>): boolean {
     const now = performance.now();
-    if (reason !== this.#waitReason || left < this.#tabletsLeft) {
+    if (reason !== this.#waitReason || tabletsLeft < this.#tabletsLeft) {
       this.#waitReason = reason;
-      this.#tabletsLeft = left;
+      this.#tabletsLeft = tabletsLeft;
       this.#lastProgressAtMs = now;
     }
+
     return now - this.#lastProgressAtMs >= limit_seconds * 1000;
   }
 
@@ -61,6 +62,7 @@ export class WaitTimer {
   ): 'all' | readonly string[] {
     const now = performance.now();
     if (now - this.#machinesObservedAtMs < MACHINE_POLL_MS) return [];
+
     this.#machinesObservedAtMs = now;
     return world.cluster.known ? hosts_to_observe : 'all';
   }
@@ -102,57 +104,67 @@ export class CrashLoopDetector {
     limitSeconds: number,
   ): Promise<{ readonly node: ClusterNode; readonly problem: Problem } | null> {
     for (const node of nodes) {
-      const ends = this.#ends(node, limitSeconds);
-      if (ends === 0) continue;
+      const exitCount = this.#countExits(node, limitSeconds);
+      if (exitCount === 0) continue;
+
       const log = await fetchLog(fleet, node).catch(() => null);
       // Reset the count if the exit may be temporary. For example, an FE exits while it cannot reach the other FEs.
       if (log === null || exitMayBeTransient(log)) this.#firstReadings.delete(node.key);
-      else return { node, problem: crashLoopProblem(node, ends) };
+      else return { node, problem: crashLoopProblem(node, exitCount) };
     }
     return null;
   }
 
   /** Returns how often the node has exited during this wait; 0 while that may still be a slow start. */
-  #ends({ key, container }: ClusterNode, limitSeconds: number): number {
+  #countExits({ key, container }: ClusterNode, limitSeconds: number): number {
     if (container === null) return 0;
+
     const now = performance.now();
-    const first = this.#firstReadings.get(key);
+    const firstReading = this.#firstReadings.get(key);
     // Start counting anew if Docker's restart count has dropped: the container was recreated or started by hand.
-    if (first === undefined || container.restarts < first.restarts) {
+    if (firstReading === undefined || container.restarts < firstReading.restarts) {
       this.#firstReadings.set(key, { restarts: container.restarts, readAtMs: now });
       return 0;
     }
-    const ends = container.restarts - first.restarts;
-    return ends >= MIN_RESTARTS && now - first.readAtMs >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT ? ends : 0;
+
+    const exitCount = container.restarts - firstReading.restarts;
+    const hasLastedLongEnough = now - firstReading.readAtMs >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT;
+    return exitCount >= MIN_RESTARTS && hasLastedLongEnough ? exitCount : 0;
   }
 }
 
-const crashLoopProblem = ({ key, host, container }: ClusterNode, ends: number): Refusal => ({
-  code: 'E_NOT_READY',
-  host: host.address,
-  step: 'wait',
-  message: `${key} stops soon after each start: ${ends} times while this run waited for it${container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`}.`,
-  blocks: 'run',
-  ...DIAGNOSE,
-});
+function crashLoopProblem({ key, host, container }: ClusterNode, exitCount: number): Refusal {
+  const lastExit = container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`;
+  return {
+    code: 'E_NOT_READY',
+    host: host.address,
+    step: 'wait',
+    message: `${key} stops soon after each start: ${exitCount} times while this run waited for it${lastExit}.`,
+    blocks: 'run',
+    ...DIAGNOSE,
+  };
+}
 
-const kindOf = (service: ServiceName): 'fe' | 'be' | null =>
-  isProxyOrMonitoringService(service) ? null : service === 'starrocks-fe' ? 'fe' : 'be';
+function nodeKindOf(service: ServiceName): 'fe' | 'be' | null {
+  if (isProxyOrMonitoringService(service)) return null;
+  return service === 'starrocks-fe' ? 'fe' : 'be';
+}
 
 /** Returns the nodes that a wait is for; none if it concerns the cluster as a whole. */
 export const nodesBeingWaitedFor = (
   { hosts_to_observe, service }: Extract<PlannerDecision, { kind: 'wait' }>,
-  v: ClusterView,
+  view: ClusterView,
 ): ClusterNode[] =>
-  [...v.frontends, ...v.backends].filter(
-    node => hosts_to_observe.includes(node.host.address) && (service === null || node.service.kind === kindOf(service)),
+  [...view.frontends, ...view.backends].filter(
+    node =>
+      hosts_to_observe.includes(node.host.address) && (service === null || node.service.kind === nodeKindOf(service)),
   );
 
 /** Whether a wait is for the service of this step. A step without a service concerns its whole machine. */
 export const isWaitForStep = (wait: Extract<PlannerDecision, { kind: 'wait' }>, { host, service }: Step): boolean =>
   host !== null &&
   wait.hosts_to_observe.includes(host) &&
-  (wait.service === null || service === null || kindOf(service) === kindOf(wait.service));
+  (wait.service === null || service === null || nodeKindOf(service) === nodeKindOf(wait.service));
 
 /** Number of nodes whose log is shown. */
 const MAX_NODES_SHOWN = 3;
@@ -162,26 +174,29 @@ export async function addNodeDiagnosisToProblem(
   fleet: Pick<FleetOperations, 'logs'>,
   problem: Problem,
   nodes: readonly ClusterNode[],
-  v: ClusterView,
+  view: ClusterView,
 ): Promise<Problem> {
   const detail: string[] = [];
   const causes: Advice[] = [];
   for (const node of nodes.slice(0, MAX_NODES_SHOWN)) {
     const row = node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
     const state = node.container === null ? 'no container' : `${node.container.state}, ${node.container.health}`;
+
     const log = await fetchLog(fleet, node).catch(() => '');
-    const found = diagnoseFromLog(v, node, log);
-    if (found !== null)
-      causes.push(anyOf(`${node.key}: ${found.cause}`, adviceAt(node.host.address, adviceOfDiagnosis(found))));
+    const diagnosis = diagnoseFromLog(view, node, log);
+    if (diagnosis !== null)
+      causes.push(anyOf(`${node.key}: ${diagnosis.cause}`, adviceAt(node.host.address, adviceOfDiagnosis(diagnosis))));
+
     const lines = logExcerpt(log);
     detail.push(`${node.key}: ${row}; container ${state}${lines.length > 0 ? LOG_EXCERPT_MARKER : ''}`, ...lines);
   }
-  const why = v.world.cluster.known ? '' : ` ${v.world.cluster.reason}.`;
+
+  const clusterFailure = view.world.cluster.known ? '' : ` ${view.world.cluster.reason}.`;
   const advice = causes.length === 0 ? null : anyOf(...causes, 'Then deploy again.');
-  return { ...problem, message: `${problem.message}${why}`, ...advice, detail };
+  return { ...problem, message: `${problem.message}${clusterFailure}`, ...advice, detail };
 }
 
-interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
+interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
   readonly readRunningJobs: (leader: string) => Promise<KnownOrUnknown<RunningJobs>>;
   /** The total time that one run may spend waiting for StarRocks jobs. */
   readonly totalWaitLimitMs: number;
@@ -195,11 +210,11 @@ interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
  * and backups. All such waits of a run share one time limit.
  */
 export class RunningJobWaiter {
-  readonly #options: Options;
+  readonly #options: JobWaiterOptions;
   #remainingWaitMs: number;
   #disturbedJobs: KnownOrUnknown<RunningJobs> | null = null;
 
-  constructor(options: Options) {
+  constructor(options: JobWaiterOptions) {
     this.#options = options;
     this.#remainingWaitMs = options.totalWaitLimitMs;
   }
@@ -208,25 +223,29 @@ export class RunningJobWaiter {
    * Waits for running jobs that these steps would disturb. Returns true if it has waited, so that the caller observes
    * the cluster again. Returns a problem if the steps must not start.
    */
-  readonly waitBeforeSteps = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
+  readonly waitBeforeSteps = async (steps: readonly Step[], view: ClusterView): Promise<boolean | Problem> => {
     const { readRunningJobs, onProgress, signal, totalWaitLimitMs, mayInterruptJobs, pollMs = 2000 } = this.#options;
-    const leader = v.rows?.leader ?? null;
+    const leader = view.rows?.leader ?? null;
     // No job can end while a recovery holds the writes back.
-    if (leader === null || v.request.intent === 'recover' || !disturbsJobs(steps, v)) return false;
+    if (leader === null || view.request.intent === 'recover' || !disturbsJobs(steps, view)) return false;
+
     let jobs = await readRunningJobs(leader);
-    if (areNone(jobs)) return false;
+    if (areKnownToBeNone(jobs)) return false;
+
     // A run that may interrupt jobs does not wait for a list that a leader with protected metrics never shows.
-    if (this.#remainingWaitMs <= 0 || (mayInterruptJobs && !jobs.known)) {
+    const stopsWaiting = this.#remainingWaitMs <= 0 || (mayInterruptJobs && !jobs.known);
+    if (stopsWaiting) {
       if (!mayInterruptJobs) return jobsRunningProblem(jobs, totalWaitLimitMs / 1000);
       this.#disturbedJobs = jobs;
       return false;
     }
-    while (!areNone(jobs) && this.#remainingWaitMs > 0 && !signal.aborted) {
-      onProgress({ host: null, service: null, activity: `waiting until these have finished: ${listed(jobs)}` });
-      const began = performance.now();
+
+    while (!areKnownToBeNone(jobs) && this.#remainingWaitMs > 0 && !signal.aborted) {
+      onProgress({ host: null, service: null, activity: `waiting until these have finished: ${jobListText(jobs)}` });
+      const pollStartMs = performance.now();
       await sleep(Math.min(pollMs, this.#remainingWaitMs));
       jobs = await readRunningJobs(leader);
-      this.#remainingWaitMs -= performance.now() - began;
+      this.#remainingWaitMs -= performance.now() - pollStartMs;
     }
     return true;
   };
@@ -235,7 +254,7 @@ export class RunningJobWaiter {
   get notes(): string[] {
     if (this.#disturbedJobs === null) return [];
     return [
-      `Nodes were restarted while these still ran: ${listed(this.#disturbedJobs)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
+      `Nodes were restarted while these still ran: ${jobListText(this.#disturbedJobs)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
     ];
   }
 }
@@ -244,7 +263,7 @@ const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number):
   code: 'E_JOBS_RUNNING',
   host: null,
   step: 'wait',
-  message: `Nodes were not restarted, because these still ran after ${seconds} s: ${listed(jobs)}.`,
+  message: `Nodes were not restarted, because these still ran after ${seconds} s: ${jobListText(jobs)}.`,
   blocks: 'run',
   ...anyOf(
     way`${waiting('wait until they have finished')} and ${DEPLOY} again,`,
@@ -256,17 +275,17 @@ const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number):
   ),
 });
 
-const areNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;
+const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;
 
-const listed = (jobs: KnownOrUnknown<RunningJobs>): string =>
+const jobListText = (jobs: KnownOrUnknown<RunningJobs>): string =>
   jobs.known
     ? [...jobs.value].map(([kind, count]) => plural(count, kind)).join(', ')
     : `any jobs that the leader did not show (${jobs.reason})`;
 
 /** Whether the steps would disturb running StarRocks jobs: they stop a live BE, which runs jobs, or the leader FE. */
-function disturbsJobs(steps: readonly Step[], v: ClusterView): boolean {
+function disturbsJobs(steps: readonly Step[], view: ClusterView): boolean {
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
-  const backends = allBackends(v).filter(node => !holdsNoTablets(node));
-  const leaders = allFrontends(v).filter(node => node.host.address === v.rows?.leader);
+  const backends = allBackends(view).filter(node => !holdsNoTablets(node));
+  const leaders = allFrontends(view).filter(node => node.host.address === view.rows?.leader);
   return [...backends, ...leaders].some(node => stops.has(node.key) && node.row !== null && !isDown(node));
 }

@@ -28,55 +28,62 @@ interface Wave {
 }
 
 /** Runs the steps of a wave together. When one fails, the others finish their operation and start no new one. */
-export async function runWave({ steps, view: v, fleet, progress: memory, records, options }: Wave): Promise<Problem[]> {
+export async function runWave({ steps, view, fleet, progress, records, options }: Wave): Promise<Problem[]> {
   const { approved, onProgress, signal } = options;
   const problems: Problem[] = [];
-  const grace = GracePeriod.of(signal);
-  const more = approved === null ? [] : unapprovedSteps(approved, v.desired, steps);
-  if (approved !== null && more.length > 0) return [unapprovedStepsProblem(more, approved)];
+  const gracePeriod = GracePeriod.of(signal);
+
+  const unapproved = approved === null ? [] : unapprovedSteps(approved, view.desired, steps);
+  if (approved !== null && unapproved.length > 0) return [unapprovedStepsProblem(unapproved, approved)];
   for (const step of steps) {
-    const refusal = whyStepMustNotStart(step, v, fleet.lockedHosts);
+    const refusal = whyStepMustNotStart(step, view, fleet.lockedHosts);
     if (refusal !== null) return [refusal];
   }
+
   // A machine runs its steps one by one, in the planner's order: FEs first, because other machines wait for them.
-  const latest = new Map<string | null, Promise<StepRecord>>();
-  const ran = await Promise.all(
+  const lastStepByHost = new Map<string | null, Promise<StepRecord>>();
+  const stepRecords = await Promise.all(
     steps.map(step => {
-      const earlier = step.waitsForEarlierSteps ? [...latest.values()] : [latest.get(step.host)];
-      const record = Promise.all(earlier).then(() => recorded(step));
-      latest.set(step.host, record);
+      const earlierSteps = step.waitsForEarlierSteps ? [...lastStepByHost.values()] : [lastStepByHost.get(step.host)];
+      const record = Promise.all(earlierSteps).then(() => runAndRecordStep(step));
+      lastStepByHost.set(step.host, record);
       return record;
     }),
   );
-  records.push(...ran);
+
+  records.push(...stepRecords);
   return problems;
 
-  async function recorded(step: Step): Promise<StepRecord> {
+  async function runAndRecordStep(step: Step): Promise<StepRecord> {
     const title = stepTitle(step);
-    const started = Date.now();
+    const startedAtMs = Date.now();
     onProgress({ host: step.host, service: step.service, activity: title });
     const outcome = await runStep(step);
     onProgress({ host: step.host, service: step.service, activity: null });
+
     if (outcome === 'not-begun') return { title, step, outcome, startedAtMs: null, endedAtMs: null };
-    return { title, step, outcome, startedAtMs: started, endedAtMs: outcome === 'running' ? null : Date.now() };
+    return { title, step, outcome, startedAtMs, endedAtMs: outcome === 'running' ? null : Date.now() };
   }
 
   async function runStep(step: Step): Promise<StepRecordOutcome> {
-    let begun = false;
-    const last = step.operations.findLast(({ kind }) => kind !== 'sql');
+    let hasBegun = false;
+    const lastMachineOperation = step.operations.findLast(({ kind }) => kind !== 'sql');
     for (const operation of step.operations) {
       if (problems.length > 0 || signal.aborted) {
         if (problems.length === 0) problems.push(runCancelledProblem(stepTitle(step)));
-        return begun ? 'failed' : 'not-begun';
+        return hasBegun ? 'failed' : 'not-begun';
       }
-      begun = true;
-      remember(operation);
+
+      hasBegun = true;
+      rememberOperation(operation);
       try {
-        const told = (progress: string) =>
-          onProgress({ host: step.host, service: step.service, activity: `${operationText(operation)}: ${progress}` });
-        const done = fleet.run(operation, operation === last ? 'observe' : 'more', told).then(() => true);
-        if ((await grace.within(CANCELLATION_DEADLINES_MS.operation, done)) === null) {
-          problems.push(leftRunning(step, operation));
+        const showProgress = (text: string) =>
+          onProgress({ host: step.host, service: step.service, activity: `${operationText(operation)}: ${text}` });
+        const then = operation === lastMachineOperation ? 'observe' : 'more';
+        const running = fleet.run(operation, then, showProgress).then(() => true);
+        const hasFinished = await gracePeriod.within(CANCELLATION_DEADLINES_MS.operation, running);
+        if (hasFinished === null) {
+          problems.push(leftRunningProblem(step, operation));
           return 'running';
         }
       } catch (error) {
@@ -89,16 +96,18 @@ export async function runWave({ steps, view: v, fleet, progress: memory, records
     return 'done';
   }
 
-  function remember(operation: Operation): void {
-    recordOperationInRunProgress(memory, operation, v.world);
+  function rememberOperation(operation: Operation): void {
+    recordOperationInRunProgress(progress, operation, view.world);
+
     if (operation.kind !== 'activate' && operation.kind !== 'restart') return;
+
     const key = nodeKey(operation.host, operation.service);
-    const node = [...v.frontends, ...v.backends].find(one => one.key === key);
-    memory.started_nodes[key] = { start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null };
+    const node = [...view.frontends, ...view.backends].find(node => node.key === key);
+    progress.started_nodes[key] = { start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null };
   }
 }
 
-const leftRunning = (step: Step, operation: Operation): Problem => ({
+const leftRunningProblem = (step: Step, operation: Operation): Problem => ({
   code: 'E_CANCELLED',
   host: step.host,
   step: stepTitle(step),
