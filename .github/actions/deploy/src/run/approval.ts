@@ -16,8 +16,10 @@ const MAX_UNPACKED_BYTES = 64 * 2 ** 20;
 /** Reads the text that `encodeApproval` wrote; '' gives null. @throws DeployError E_APPROVAL */
 export function decodeApproval(text: string): Approval | null {
   if (text.trim() === '') return null;
+
   const value = unpack(text);
   if (isApproval(value)) return value;
+
   throw new DeployError({
     code: 'E_APPROVAL',
     message: 'The input `approved` is not the output of a plan.',
@@ -61,11 +63,13 @@ export const outdatedApprovalProblem = (message: string): Problem => ({
 });
 
 /** Returns the problem of a run that needs more steps than were approved. Fewer steps are always allowed. */
-export const unapprovedStepsProblem = (more: readonly ApprovedStep[], approved: Approval): Problem => ({
-  ...outdatedApprovalProblem(`This run needs steps that were not approved: ${more.map(approvedStepText).join(', ')}.`),
+export const unapprovedStepsProblem = (unapproved: readonly ApprovedStep[], approved: Approval): Problem => ({
+  ...outdatedApprovalProblem(
+    `This run needs steps that were not approved: ${unapproved.map(approvedStepText).join(', ')}.`,
+  ),
   detail: [
     ...approved.steps.map(step => `approved: ${approvedStepText(step)}`),
-    ...more.map(step => `not approved: ${approvedStepText(step)}`),
+    ...unapproved.map(step => `not approved: ${approvedStepText(step)}`),
   ],
 });
 

@@ -28,6 +28,7 @@ export const requestedHosts = ({
 export function rejectUnknownAddresses(known: readonly string[], wanted: readonly string[], where: string): void {
   const unknown = wanted.filter(address => !known.includes(address));
   if (unknown.length === 0) return;
+
   throw new DeployError({
     code: 'E_UNKNOWN_HOST',
     message: `${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} not ${where}.`,

@@ -57,6 +57,7 @@ export class ClientProbes {
   constructor(options: ProbesOptions) {
     this.#leaderAddress = options.leaderAddress;
     this.#options = options;
+
     const kinds = ['read', 'write'] as const;
     this.#clients = options.frontends.flatMap(fe => kinds.map(kind => new ProbeClient(kind, fe, options)));
     this.#readSession = new ClientSession(options, fe => this.isAway(fe));
@@ -67,13 +68,14 @@ export class ClientProbes {
    */
   watch(fleet: FleetOperations): FleetOperations {
     return wrapFleet(fleet, {
-      observe: async (before, what) => {
-        const world = await fleet.observe(before, what);
+      observe: async (before, scope) => {
+        const world = await fleet.observe(before, scope);
         const leader = world.cluster.known ? world.cluster.value.leader : null;
         if (leader !== null) this.#meter?.recordLeader(leader, performance.now());
         return world;
       },
-      run: (operation, then, told) => this.#during(operation, () => fleet.run(operation, then, told)),
+      run: (operation, then, onProgress) =>
+        this.#watchOperation(operation, () => fleet.run(operation, then, onProgress)),
     });
   }
 
@@ -87,9 +89,9 @@ export class ClientProbes {
    * @returns the error message; null if the statement succeeded
    */
   async measure(kind: ProbeStatementKind, send: () => Promise<unknown>): Promise<string | null> {
-    const ends = this.#meter?.beginStatement(kind, performance.now());
+    const endStatement = this.#meter?.beginStatement(kind, performance.now());
     const error = await send().then(() => null, errorHeadline);
-    ends?.(error, performance.now());
+    endStatement?.(error, performance.now());
     return error;
   }
 
@@ -99,16 +101,19 @@ export class ClientProbes {
   end(): ClientInterruption | null {
     for (const timer of this.#timers) clearInterval(timer);
     this.#result ??= this.#meter?.result(performance.now()) ?? null;
+
     for (const client of this.#clients) client.close();
     this.#readSession.close();
     return this.#result;
   }
 
-  async #during(operation: Operation, work: () => Promise<void>): Promise<void> {
+  async #watchOperation(operation: Operation, work: () => Promise<void>): Promise<void> {
     const stopped = serviceStoppedBy(operation);
     if (stopped === null || isProxyOrMonitoringService(stopped.service)) return work();
-    const meter = this.#begun();
+
+    const meter = this.#startMeasuring();
     if (stopped.service !== 'starrocks-fe') return work();
+
     meter.beginStop(stopped.host);
     try {
       await work();
@@ -117,46 +122,53 @@ export class ClientProbes {
     }
   }
 
-  #begun(): InterruptionMeter {
+  #startMeasuring(): InterruptionMeter {
     if (this.#meter !== null) return this.#meter;
     const meter = new InterruptionMeter(performance.now(), this.#leaderAddress);
     this.#meter = meter;
+
     let turn = 0;
-    const pause = Math.max(LEAST_PAUSE_MS, PROBE_INTERVAL_MS / this.#clients.length);
-    const ask = setInterval(() => {
+    const pauseMs = Math.max(LEAST_PAUSE_MS, PROBE_INTERVAL_MS / this.#clients.length);
+    const probeTimer = setInterval(() => {
       meter.tick(performance.now());
       const client = this.#clients[turn++ % this.#clients.length];
-      if (client !== undefined) void this.#ask(client, meter);
-    }, pause).unref();
+      if (client !== undefined) void this.#probeFrontend(client, meter);
+    }, pauseMs).unref();
+
     const { proxies } = this.#options;
-    const connect = proxies.length === 0 ? [] : [setInterval(() => void this.#connect(meter), CONNECT_MS).unref()];
-    this.#timers = [ask, setInterval(() => this.#read(), STATEMENT_INTERVAL_MS).unref(), ...connect];
-    this.#read();
+    const connectTimers =
+      proxies.length === 0 ? [] : [setInterval(() => void this.#connectThroughProxy(meter), CONNECT_MS).unref()];
+    const readTimer = setInterval(() => this.#readFromBackends(), STATEMENT_INTERVAL_MS).unref();
+    this.#timers = [probeTimer, readTimer, ...connectTimers];
+
+    this.#readFromBackends();
     return meter;
   }
 
-  #read(): void {
+  #readFromBackends(): void {
     const read = () => this.#readSession.ask(sql => sql.query(BACKEND_PROBE_SQL));
     this.#pendingRead ??= this.measure('be_reads', read).finally(() => {
       this.#pendingRead = null;
     });
   }
 
-  async #connect(meter: InterruptionMeter): Promise<void> {
-    const begin = performance.now();
+  async #connectThroughProxy(meter: InterruptionMeter): Promise<void> {
+    const beginMs = performance.now();
     const error = await tryAsNewClient(this.#options);
-    if (this.#result === null) meter.connected(error, { beginMs: begin, endMs: performance.now() });
+    if (this.#result === null) meter.connected(error, { beginMs, endMs: performance.now() });
   }
 
-  async #ask(client: ProbeClient, meter: InterruptionMeter): Promise<void> {
+  async #probeFrontend(client: ProbeClient, meter: InterruptionMeter): Promise<void> {
     // Skip a busy client. Also do not reconnect to a stopping FE, because it waits for all clients to disconnect.
     if (client.isBusy || (meter.isStopping(client.fe) && !client.isConnected)) return;
-    const begin = performance.now();
+
+    const beginMs = performance.now();
     const isAnswered = await client.ask();
-    const end = performance.now();
+    const endMs = performance.now();
+
     if (this.#result !== null) return;
-    if (isAnswered) meter.answered(client.kind, client.fe, end);
-    else meter.failed(client.kind, client.fe, { beginMs: begin, endMs: end });
+    if (isAnswered) meter.answered(client.kind, client.fe, endMs);
+    else meter.failed(client.kind, client.fe, { beginMs, endMs });
   }
 }
 
@@ -166,11 +178,12 @@ export class ClientProbes {
  * @returns the error at the last proxy; null if one has answered
  */
 function tryAsNewClient({ proxies, user, password }: ProbesOptions): Promise<string | null> {
-  const ask = async ({ connect }: ClientEndpoint): Promise<void> => {
+  const queryThroughProxy = async ({ connect }: ClientEndpoint): Promise<void> => {
     const { sql } = await authenticateAtFe({ connect, user, password, timeoutMs: NEW_CLIENT_ANSWER_MS });
     await sql.query(FE_PROBE_SQL).finally(() => sql.close());
   };
-  return connectToFirstReachable(proxies, ask, isPasswordError).then(
+
+  return connectToFirstReachable(proxies, queryThroughProxy, isPasswordError).then(
     () => null,
     error => (isPasswordError(error) ? null : errorHeadline(error)),
   );
@@ -186,8 +199,14 @@ class ProbeClient {
   constructor(kind: ProbeKind, { address, forward }: MachineRoute, { query_port, user, password }: ProbesOptions) {
     this.kind = kind;
     this.fe = address;
-    const session = kind === 'write' ? ANSWERED_BY_LEADER : {};
-    const access = { connect: () => forward(address, query_port), user, password, timeoutMs: ANSWER_MS, session };
+    const variables = kind === 'write' ? ANSWERED_BY_LEADER : {};
+    const access = {
+      connect: () => forward(address, query_port),
+      user,
+      password,
+      timeoutMs: ANSWER_MS,
+      session: variables,
+    };
     this.#session = new SqlSession({
       logIn: async () => (await logInToFe(access)).sql,
       shouldDisconnectAfter: () => true,

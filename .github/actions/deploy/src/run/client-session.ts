@@ -34,13 +34,14 @@ export class ClientSession {
   #isClosed = false;
 
   constructor({ frontends, query_port, user, password }: FrontendConnectionSettings, isAway: IsFeStopped) {
-    const routes = frontends.map(fe => this.#keepingStream(fe));
-    const fes = new FeChoice(() => routes.filter(({ address }) => !isAway(address)));
+    const routes = frontends.map(fe => this.#routeThatKeepsStream(fe));
+    const feChoice = new FeChoice(() => routes.filter(({ address }) => !isAway(address)));
+
     const timeoutMs = CLIENT_STATEMENT_TIMEOUT_MS;
     const logIn = () => {
       // Another login happens only if a connection has ended or failed, and should then try another FE.
-      fes.leave();
-      return fes.logIn({ query_port, user, password, timeoutMs, session: writingVariables(timeoutMs) });
+      feChoice.leave();
+      return feChoice.logIn({ query_port, user, password, timeoutMs, session: writingVariables(timeoutMs) });
     };
     this.#session = new SqlSession({ logIn, shouldDisconnectAfter: () => true });
   }
@@ -57,17 +58,17 @@ export class ClientSession {
     this.#stream?.destroy();
   }
 
-  #keepingStream(fe: MachineRoute): MachineRoute {
+  #routeThatKeepsStream(fe: MachineRoute): MachineRoute {
     const forward = async (host: string, port: number): Promise<Duplex> => {
-      this.#refuseIfOver();
+      this.#throwIfClosed();
       this.#stream = await fe.forward(host, port);
-      this.#refuseIfOver();
+      this.#throwIfClosed();
       return this.#stream;
     };
     return { ...fe, forward };
   }
 
-  #refuseIfOver(): void {
+  #throwIfClosed(): void {
     if (!this.#isClosed) return;
     this.#stream?.destroy();
     throw new Error('The run is over');

@@ -75,14 +75,17 @@ export class ClusterMachines implements FleetOperations {
     const { cluster, filesByHost } = desired;
     const { service_secrets = {}, request = FULL_DEPLOY } = rest;
     const { run, actor, commit, repository } = provenance;
+
     this.#declaredHosts = cluster.hosts;
     this.#viewOf = world => buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS });
     this.#signal = sshOptions.signal;
     this.#request = request;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
+
     const beforeChange = () => this.#sessions.confirmLocks();
     const reconnect = () => this.#sessions.reconnect([...this.#hosts.values()]);
     this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism, beforeChange, reconnect });
+
     const { revertsSecrets = false } = request;
     this.nodeSecrets = new NodeSecrets(cluster.hosts, service_secrets, revertsSecrets ? 'revert' : 'keep newer');
     this.#sessions = new MachineSessions(this.connections, {
@@ -96,6 +99,7 @@ export class ClusterMachines implements FleetOperations {
       counters: sshOptions.counters,
       signal: sshOptions.signal,
     });
+
     const volume = cluster.shared_data && { ...volumeSettings(cluster.shared_data, service_secrets), revertsSecrets };
     this.liveCluster = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
     this.#recovery = request.intent === 'recover' ? new RecoveryObserver(this.connections, this.liveCluster) : null;
@@ -117,26 +121,28 @@ export class ClusterMachines implements FleetOperations {
    */
   async connect(history: Pick<World, 'old_values_by_variable'> = {}): Promise<World> {
     const hosts = await this.observeMachines();
+
     // `observe` opens no tunnel to machines without containers, so test their port forwarding here.
-    const bare = [...this.#hosts.values()].filter(({ address }) => {
+    const hostsWithoutContainers = [...this.#hosts.values()].filter(({ address }) => {
       const answer = hosts[address];
       return answer?.known === true && answer.value.containers.length === 0;
     });
+
     const [world] = await Promise.all([
       this.observe({ ...initialObservedState(hosts, null), ...history }, { machines: [], probedHosts: 'all' }),
-      ...bare.map(host => this.connections.forwards(host)),
+      ...hostsWithoutContainers.map(host => this.connections.forwards(host)),
     ]);
     return { ...world, hosts: this.connections.withNonForwardingAsUnknown(world.hosts) };
   }
 
   /** Observes only the machines, which needs no running StarRocks. */
   observeMachines(): Promise<World['hosts']> {
-    return this.#observed(this.#declaredHosts);
+    return this.#observeHosts(this.#declaredHosts);
   }
 
-  async #observed(hosts: readonly CompiledHost[]): Promise<World['hosts']> {
-    const seen = hosts.map(async host => [host.address, await this.connections.observe(host)] as const);
-    return Object.fromEntries(await Promise.all(seen));
+  async #observeHosts(hosts: readonly CompiledHost[]): Promise<World['hosts']> {
+    const entries = hosts.map(async host => [host.address, await this.connections.observe(host)] as const);
+    return Object.fromEntries(await Promise.all(entries));
   }
 
   /**
@@ -144,10 +150,12 @@ export class ClusterMachines implements FleetOperations {
    */
   async follow(world: World, leaving: readonly CompiledHost[]): Promise<World> {
     if (leaving.length === 0) return world;
+
     for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
-    const whole = leaving.map(host => this.#hosts.get(host.address) ?? host);
-    const hosts = { ...world.hosts, ...(await this.#observed(whole)) };
-    const answers = await this.liveCluster.probes.probeNodes(whole, hosts, world.cluster);
+    const mergedHosts = leaving.map(host => this.#hosts.get(host.address) ?? host);
+
+    const hosts = { ...world.hosts, ...(await this.#observeHosts(mergedHosts)) };
+    const answers = await this.liveCluster.probes.probeNodes(mergedHosts, hosts, world.cluster);
     return { ...world, hosts, leaving_hosts: leaving, node_answers: { ...world.node_answers, ...answers } };
   }
 
@@ -157,60 +165,74 @@ export class ClusterMachines implements FleetOperations {
   }
 
   /** Returns the world with its replicas, which are read as `ObservationScope` describes. */
-  async withReplicas(world: World, how: ObservationScope['replicas']): Promise<World> {
-    if (how === undefined) return { ...world, replicas: NOT_READ };
+  async withReplicas(world: World, readMode: ObservationScope['replicas']): Promise<World> {
+    if (readMode === undefined) return { ...world, replicas: NOT_READ };
     const depth = needsReplicaPlaces(this.#viewOf(world)) ? 'all' : 'unhealthy';
-    return { ...world, ...(await this.liveCluster.replicas[how](world, depth)) };
+    return { ...world, ...(await this.liveCluster.replicas[readMode](world, depth)) };
   }
 
   withLoads(world: World, kinds: readonly LoadKind[]): Promise<World> {
     return this.liveCluster.loads.withListed(world, kinds);
   }
 
-  async observe(last: World, { machines: wanted, probedHosts: of, replicas }: ObservationScope): Promise<World> {
+  async observe(
+    lastWorld: World,
+    { machines: wanted, probedHosts: probedAddresses, replicas }: ObservationScope,
+  ): Promise<World> {
     await this.#sessions.reconnect([...this.#hosts.values()]);
     // The replicas come first: a node may die while a large catalog is read.
-    const before = await this.withReplicas(last, replicas);
-    const chosen = wanted === 'all' ? this.connections.addresses : wanted;
-    const peers = this.#peersOf(chosen);
-    const machines = [...new Set([...chosen, ...peers.map(({ address }) => address)])];
-    const asked = [...this.#hosts.values()].filter(({ address }) => of === 'all' || of.includes(address));
+    const before = await this.withReplicas(lastWorld, replicas);
+
+    const chosenAddresses = wanted === 'all' ? this.connections.addresses : wanted;
+    const peers = this.#keepalivedPeersOf(chosenAddresses);
+    const machines = [...new Set([...chosenAddresses, ...peers.map(({ address }) => address)])];
+    const probedHosts = [...this.#hosts.values()].filter(
+      ({ address }) => probedAddresses === 'all' || probedAddresses.includes(address),
+    );
+
     // Leave out the old state of the machines that are being observed again. Their nodes are queried at the same time,
     // and outdated facts must not decide which nodes are skipped.
-    const settled = Object.fromEntries(Object.entries(before.hosts).filter(([address]) => !machines.includes(address)));
-    const again = async (address: string) => {
+    const settledHosts = Object.fromEntries(
+      Object.entries(before.hosts).filter(([address]) => !machines.includes(address)),
+    );
+    const observeAgain = async (address: string) => {
       const peer = peers.find(host => host.address === address);
-      const now = (await this.#sessions.observe(address)) ?? (peer && (await this.connections.observe(peer)));
-      return now ?? before.hosts[address] ?? unknownWithReason('it was never asked');
+      const machine = (await this.#sessions.observe(address)) ?? (peer && (await this.connections.observe(peer)));
+      return machine ?? before.hosts[address] ?? unknownWithReason('it was never asked');
     };
-    const [seen, cluster, answers] = await Promise.all([
-      Promise.all(machines.map(async address => [address, await again(address)] as const)),
-      this.liveCluster.readRows({ ...before, hosts: settled }),
-      this.liveCluster.probes.probeNodes(asked, settled, before.cluster),
+    const [observedMachines, cluster, answers] = await Promise.all([
+      Promise.all(machines.map(async address => [address, await observeAgain(address)] as const)),
+      this.liveCluster.readRows({ ...before, hosts: settledHosts }),
+      this.liveCluster.probes.probeNodes(probedHosts, settledHosts, before.cluster),
     ]);
-    const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
+    const hosts = { ...before.hosts, ...Object.fromEntries(observedMachines) };
+
     // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
-    const moved = asked.filter(host => hasBePortChanged(host, before.cluster, cluster));
-    const [late, moving] = await Promise.all([
-      this.liveCluster.probes.probeNodes(moved, settled, cluster),
-      this.liveCluster.probes.probeKeepalived(asked, hosts),
+    const hostsWithNewPort = probedHosts.filter(host => hasBePortChanged(host, before.cluster, cluster));
+    const [answersAtNewPort, keepalivedAnswers] = await Promise.all([
+      this.liveCluster.probes.probeNodes(hostsWithNewPort, settledHosts, cluster),
+      this.liveCluster.probes.probeKeepalived(probedHosts, hosts),
     ]);
+
     // Update the known settings with those just applied, instead of reading them again: a query that BEs run may hang
     // while one of them restarts.
-    const given = this.#settingsSentSinceObservation.splice(0).reduce(worldAfterSettingsChange, before);
-    const earlier = forgetDriftOfStoppedNodes(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
+    const withSentSettings = this.#settingsSentSinceObservation.splice(0).reduce(worldAfterSettingsChange, before);
+    const carriedOver = forgetDriftOfStoppedNodes(withSentSettings, key =>
+      hasProcessEndedBetween(before.hosts, hosts, key),
+    );
     const world = {
-      ...earlier,
+      ...carriedOver,
       hosts,
       cluster,
-      node_answers: { ...before.node_answers, ...answers, ...late, ...moving },
+      node_answers: { ...before.node_answers, ...answers, ...answersAtNewPort, ...keepalivedAnswers },
     };
+
+    const needsBlacklists = cluster.known && (probedAddresses === 'all' || hasUnreadOrAutomaticBlacklists(before));
     const [switches, blacklists] = await Promise.all([
       cluster.known ? this.liveCluster.settings.switches(hosts) : {},
-      cluster.known && (of === 'all' || hasUnreadOrAutomaticBlacklists(before))
-        ? this.liveCluster.members.blacklists(world)
-        : {},
+      needsBlacklists ? this.liveCluster.members.blacklists(world) : {},
     ]);
+
     const recovery = await this.#recovery?.observe(this.#viewOf(world));
     this.#lastObserved = world;
     return { ...world, upgrade_overrides_by_fe: switches, ...blacklists, ...(recovery !== undefined && { recovery }) };
@@ -220,26 +242,32 @@ export class ClusterMachines implements FleetOperations {
    * Returns all keepalived machines if `addresses` includes one of them; otherwise []. They are always observed
    * together, because the virtual IP moves between them.
    */
-  #peersOf(addresses: readonly string[]): readonly CompiledHost[] {
+  #keepalivedPeersOf(addresses: readonly string[]): readonly CompiledHost[] {
     const peers = servicePlacementsOf(this.#declaredHosts).tools.flatMap(({ host, service }) =>
       service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
     );
     return peers.some(({ address }) => addresses.includes(address)) ? peers : [];
   }
 
-  async run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
+  async run(operation: Operation, then: 'more' | 'observe', onProgress?: (progress: string) => void): Promise<void> {
     if (operation.kind === 'sql') {
       await this.#confirmCluster();
-      return this.#apply(operation.statement, told);
+      return this.#applyStatement(operation.statement, onProgress);
     }
+
     if (operation.kind === 'tryVolume') {
       const rows = this.#lastObserved?.cluster ?? NOT_READ;
-      this.notes.push(...(await this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host), rows)));
+      const notes = await this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host), rows);
+      this.notes.push(...notes);
       return;
     }
-    if (operation.kind !== 'writeLoads') return this.#sessions.run(operation, then, told);
+
+    if (operation.kind !== 'writeLoads') return this.#sessions.run(operation, then, onProgress);
+
     // Any copy of the record is enough, so a machine with a full disk must not keep the others from theirs.
-    if ((await nullOnDeployError(this.#sessions.run(operation, 'observe'))) !== null) return;
+    const isSaved = (await nullOnDeployError(this.#sessions.run(operation, 'observe'))) !== null;
+    if (isSaved) return;
+
     const note = `${operation.host} could not save its copy of the record of loads.`;
     if (this.lockedHosts.has(operation.host) && !this.notes.includes(note)) this.notes.push(note);
   }
@@ -251,11 +279,13 @@ export class ClusterMachines implements FleetOperations {
    */
   async #confirmCluster(): Promise<void> {
     const { hosts = {}, cluster = NOT_READ } = this.#lastObserved ?? {};
-    const ours = cluster.known ? cluster.value.frontends[0]?.cluster_id : undefined;
-    const ids = [...reachedMachines(hosts).values()].flatMap(({ fe }) => fe.cluster_id ?? []);
-    if (ours === undefined || ids.every(id => id === ours)) return;
+    const plannedClusterId = cluster.known ? cluster.value.frontends[0]?.cluster_id : undefined;
+    const idsOnMachines = [...reachedMachines(hosts).values()].flatMap(({ fe }) => fe.cluster_id ?? []);
+    if (plannedClusterId === undefined || idsOnMachines.every(id => id === plannedClusterId)) return;
+
     const rows = await this.liveCluster.readRows({ hosts: {}, cluster: NOT_READ });
-    if (rows.known && rows.value.frontends[0]?.cluster_id !== ours) throw otherClusterAnswers(rows.value.answering_fe);
+    const isOtherCluster = rows.known && rows.value.frontends[0]?.cluster_id !== plannedClusterId;
+    if (isOtherCluster) throw otherClusterAnswers(rows.value.answering_fe);
   }
 
   /**
@@ -272,25 +302,29 @@ export class ClusterMachines implements FleetOperations {
         losses.push(...describeReusedIds([qualifiedTableName(counter)], bareStarRocksErrorText(error.message)));
       }
     }
+
     const { recovery } = this.#request;
     if (losses.length > 0 && recovery?.acceptsLoss !== true)
       throw new DeployError(refusedCountersProblem([...(recovery?.lost ?? [])], losses));
     this.notes.push(...losses.map(loss => `${capitalize(loss)}. ${RAISE_BY_HAND}`));
   }
 
-  async #apply(statement: SqlStatement, onProgress?: (progress: string) => void): Promise<void> {
+  async #applyStatement(statement: SqlStatement, onProgress?: (progress: string) => void): Promise<void> {
     if ('jobs' in statement) {
       const rows = this.#lastObserved?.cluster;
       return this.liveCluster.loads.apply(statement, rows?.known === true ? rows.value.leader : null);
     }
+
     if (statement.kind === 'raiseCounters') return this.#raiseCounters(statement.counters);
+
     try {
       await this.liveCluster.statements.apply(statement, { onProgress, signal: this.#signal });
       if (statement.kind === 'setSettings') this.#settingsSentSinceObservation.push(statement);
     } catch (error) {
       // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not
       // retry.
-      if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {
+      const isSettingRefused = error instanceof DeployError && error.problem.code === 'E_SETTING';
+      if (statement.kind === 'setSettings' && isSettingRefused) {
         const { service, node, expected_digest, digest } = statement;
         await nullOnDeployError(
           this.#sessions.run({ kind: 'decline', host: node.host, service, expected_digest, digest }, 'more'),
@@ -375,7 +409,7 @@ export function initialObservedState(hosts: World['hosts'], rows: ClusterStatusR
 }
 
 /** Merges the services that leave a machine with those that stay on it. */
-function withLeavingServices(stays: CompiledHost | undefined, leaves: CompiledHost): CompiledHost {
-  if (stays === undefined) return leaves;
-  return { ...stays, fe: stays.fe ?? leaves.fe, be: [...stays.be, ...leaves.be] };
+function withLeavingServices(staying: CompiledHost | undefined, leaving: CompiledHost): CompiledHost {
+  if (staying === undefined) return leaving;
+  return { ...staying, fe: staying.fe ?? leaving.fe, be: [...staying.be, ...leaving.be] };
 }

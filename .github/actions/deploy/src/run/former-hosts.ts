@@ -12,54 +12,67 @@ import type { RunOptions } from './run-state.ts';
 
 /**
  * Finds the cluster if no declared machine has an FE that answers for it, as when all FEs move to other machines.
- * @returns `seen`, with the members if an FE on a machine in git's history lists them
+ * @returns `world`, with the members if an FE on a machine in git's history lists them
  */
 export async function findClusterOnFormerHosts(
   options: RunOptions,
   machines: ClusterMachines,
-  seen: World,
+  world: World,
 ): Promise<World> {
   const { cluster } = options.desired;
-  if (seen.cluster.known || options.request.intent === 'recover') return seen;
+  if (world.cluster.known || options.request.intent === 'recover') return world;
+
   const candidates = (await findRemovedHosts(options.generatedFolder, cluster)).filter(
-    host => host.fe !== null && isTrusted(options, host) && mayStillBeMember(cluster, seen.hosts, host.address),
+    host => host.fe !== null && isTrusted(options, host) && mayStillBeMember(cluster, world.hosts, host.address),
   );
+
   const reached = reachedMachines(await observeOnce(candidates, options));
-  const former = candidates.filter(({ address }) => hasFrontend(reached.get(address)));
-  if (former.length === 0) return seen;
-  const answers = await Promise.all(former.map(async host => [host.address, await machines.connections.observe(host)]));
-  const hosts = { ...seen.hosts, ...Object.fromEntries(answers) };
+  const formerFeHosts = candidates.filter(({ address }) => hasFrontend(reached.get(address)));
+  if (formerFeHosts.length === 0) return world;
+
+  const answers = await Promise.all(
+    formerFeHosts.map(async host => [host.address, await machines.connections.observe(host)]),
+  );
+  const hosts = { ...world.hosts, ...Object.fromEntries(answers) };
+
   // Only the members tell which of these machines belong to the run.
-  return { ...(await machines.observe({ ...seen, hosts }, { machines: [], probedHosts: 'all' })), hosts: seen.hosts };
+  const observed = await machines.observe({ ...world, hosts }, { machines: [], probedHosts: 'all' });
+  return { ...observed, hosts: world.hosts };
 }
 
 /** Reads what `recover` and a bootstrap must know of the machines that only git's history has. Other runs need nothing. */
 export async function findFactsOfFormerHosts(
   options: RunOptions,
-  seen: World,
+  world: World,
 ): Promise<
   Pick<World, 'former_addresses' | 'unnamed_former_frontends' | 'metadata_by_former_frontend' | 'former_members'>
 > {
   const { request, generatedFolder } = options;
   const { cluster } = options.desired;
   if (request.intent === 'recover') {
-    const former = await findRemovedHosts(generatedFolder, cluster);
-    const named = new Set([
+    const formerHosts = await findRemovedHosts(generatedFolder, cluster);
+    const namedAddresses = new Set([
       ...(request.recovery?.lost ?? []),
-      ...readOnlyView(cluster, seen).frontends.map(formerAddress),
+      ...readOnlyView(cluster, world).frontends.map(formerAddress),
     ]);
     return {
-      former_addresses: former.map(({ address }) => address),
-      unnamed_former_frontends: former.flatMap(({ address, fe }) => (fe === null || named.has(address) ? [] : address)),
+      former_addresses: formerHosts.map(({ address }) => address),
+      unnamed_former_frontends: formerHosts.flatMap(({ address, fe }) =>
+        fe === null || namedAddresses.has(address) ? [] : address,
+      ),
     };
   }
-  if (request.intent !== 'converge' || seen.cluster.known) return {};
-  if (whyFoundingIsForbidden(readOnlyView(cluster, seen), { founderAddress: cluster.master_host }) !== null) return {};
-  const former = (await findRemovedHosts(generatedFolder, cluster))
+
+  if (request.intent !== 'converge' || world.cluster.known) return {};
+  const mayBootstrap =
+    whyFoundingIsForbidden(readOnlyView(cluster, world), { founderAddress: cluster.master_host }) === null;
+  if (!mayBootstrap) return {};
+
+  const formerHosts = (await findRemovedHosts(generatedFolder, cluster))
     .map(host => ({ ...host, maintenance: false }))
     .filter(host => isTrusted(options, host));
-  if (former.every(({ fe }) => fe === null)) return {};
-  return factsOfFormerMachines(former, await observeOnce(former, options), cluster);
+  if (formerHosts.every(({ fe }) => fe === null)) return {};
+  return factsOfFormerMachines(formerHosts, await observeOnce(formerHosts, options), cluster);
 }
 
 /** Uses connections of its own, so that a machine which is gone does not count among those that the run has missed. */

@@ -41,13 +41,14 @@ export async function lockAndObserve(
   before: World,
   plan: Plan,
 ): Promise<World> {
-  const seen = await lockHosts(options, machines, before, plan.hosts);
-  const hosts = { ...before.hosts, ...seen };
-  const locked = { ...before, hosts };
-  return machines.observe(locked, {
+  const lockedMachines = await lockHosts(options, machines, before, plan.hosts);
+  const hosts = { ...before.hosts, ...lockedMachines };
+  const lockedWorld = { ...before, hosts };
+
+  return machines.observe(lockedWorld, {
     machines: [],
     probedHosts: 'all',
-    ...(machines.planNeedsReplicas(locked) && { replicas: 'read' }),
+    ...(machines.planNeedsReplicas(lockedWorld) && { replicas: 'read' }),
   });
 }
 
@@ -69,22 +70,26 @@ export async function lockHosts(
 ): Promise<World['hosts']> {
   const problem = whyClusterCannotBeLocked(cluster, world, request);
   if (problem !== null) throw new DeployError(problem);
+
   const frontends = feHostsOfLock(cluster, world, request);
   const lock = { feAddresses: frontends.map(({ address }) => address), needed: majority(frontends.length) };
   const isGone = (address: string) => request?.recovery?.lost.has(address) === true && !world.hosts[address]?.known;
   const wanted = hostsToLock(cluster, world, touched).filter(({ host }) => !isGone(host.address));
+
   const limitSeconds = cluster.timeouts.lock;
-  const end = performance.now() + limitSeconds * 1000;
+  const deadlineMs = performance.now() + limitSeconds * 1000;
   for (;;) {
-    const { seen, busy } = await tryLocks(machines, wanted, lock);
-    if (busy === null) {
+    const { lockedMachines, conflict } = await tryLocks(machines, wanted, lock);
+    if (conflict === null) {
       machines.holdCluster(lock);
-      return seen;
+      return lockedMachines;
     }
+
     await Promise.all(wanted.map(({ host }) => machines.release(host.address)));
-    const by = busy.owner === null ? 'another run' : `${busy.owner.run} (${busy.owner.actor})`;
-    onProgress({ host: busy.host.address, service: null, activity: `waiting for the lock of ${by}` });
-    if (performance.now() >= end || signal.aborted) throw lockedError(busy, limitSeconds);
+    const holder = conflict.owner === null ? 'another run' : `${conflict.owner.run} (${conflict.owner.actor})`;
+    onProgress({ host: conflict.host.address, service: null, activity: `waiting for the lock of ${holder}` });
+    if (performance.now() >= deadlineMs || signal.aborted) throw lockedError(conflict, limitSeconds);
+
     // The pause is random, because two runs that gave way to each other must not do so for ever.
     await sleep(PAUSE_MS * (0.5 + Math.random()));
   }
@@ -107,14 +112,16 @@ interface WantedLock {
 function hostsToLock(cluster: ClusterJson, world: World, touched: readonly string[]): WantedLock[] {
   const isReached = ({ address }: CompiledHost): boolean => world.hosts[address]?.known === true;
   const frontends = cluster.hosts.filter(host => host.fe !== null && isReached(host)).sort(byAddress);
+
   const leaving = world.leaving_hosts.filter(
     host => isReached(host) && !cluster.hosts.some(({ address }) => address === host.address),
   );
-  const rest = [...cluster.hosts, ...leaving]
+  const otherHosts = [...cluster.hosts, ...leaving]
     .filter(host => touched.includes(host.address) && !frontends.includes(host))
     .sort(byAddress);
+
   const isRequired = ({ address }: CompiledHost): boolean => touched.includes(address) || !world.cluster.known;
-  return [...frontends, ...rest].map(host => ({ host, isRequired: isRequired(host) }));
+  return [...frontends, ...otherHosts].map(host => ({ host, isRequired: isRequired(host) }));
 }
 
 /** Asks once for each lock. @throws DeployError of a machine whose lock the run cannot do without */
@@ -122,25 +129,32 @@ async function tryLocks(
   machines: LockableMachines,
   wanted: readonly WantedLock[],
   { feAddresses, needed }: ClusterLock,
-): Promise<{ readonly seen: World['hosts']; readonly busy: LockedByOtherRun | null }> {
-  const seen: Record<string, KnownOrUnknown<ObservedMachine>> = {};
+): Promise<{ readonly lockedMachines: World['hosts']; readonly conflict: LockedByOtherRun | null }> {
+  const lockedMachines: Record<string, KnownOrUnknown<ObservedMachine>> = {};
   let spareCount = wanted.filter(({ host }) => feAddresses.includes(host.address)).length - needed;
-  const lockOne = async ({ host, isRequired }: WantedLock): Promise<LockedByOtherRun | null> => {
+
+  const tryLock = async ({ host, isRequired }: WantedLock): Promise<LockedByOtherRun | null> => {
     try {
-      const answer = await (await machines.open(host)).lock();
+      const session = await machines.open(host);
+      const answer = await session.lock();
       if (!answer.locked) return { host, owner: answer.owner };
-      seen[host.address] = knownValue(answer.machine);
+      lockedMachines[host.address] = knownValue(answer.machine);
     } catch (error) {
-      if (!(error instanceof DeployError) || isRequired || spareCount === 0) throw error;
+      const canDoWithout = error instanceof DeployError && !isRequired && spareCount !== 0;
+      if (!canDoWithout) throw error;
       spareCount -= 1;
       await machines.release(host.address);
     }
     return null;
   };
-  let busy: LockedByOtherRun | null = null;
-  for (const one of wanted.slice(0, needed)) busy ??= await lockOne(one);
-  busy ??= (await Promise.all(wanted.slice(needed).map(lockOne))).find(one => one !== null) ?? null;
-  return { seen, busy };
+
+  for (const wantedLock of wanted.slice(0, needed)) {
+    const conflict = await tryLock(wantedLock);
+    if (conflict !== null) return { lockedMachines, conflict };
+  }
+
+  const conflicts = await Promise.all(wanted.slice(needed).map(tryLock));
+  return { lockedMachines, conflict: conflicts.find(conflict => conflict !== null) ?? null };
 }
 
 function lockedError({ host, owner }: LockedByOtherRun, limitSeconds: number): DeployError {
@@ -172,14 +186,16 @@ export async function freeLocksOfDeadRuns(
   { hosts }: World,
 ): Promise<Pick<RunState, 'hostsWithFreedLock' | 'notes' | 'problems' | 'explicitOutcome'>> {
   const { dryRun } = options;
-  const locked = requestedHosts(options).flatMap(host => {
+  const heldLocks = requestedHosts(options).flatMap(host => {
     const answer = hosts[host.address];
     return answer?.known !== true || answer.value.lock === null ? [] : [{ host, owner: answer.value.lock }];
   });
+
   const answers = await Promise.all(
-    locked.map(async one => ({ ...one, ...(await runUnlockScript(machines, one.host, dryRun)) })),
+    heldLocks.map(async heldLock => ({ ...heldLock, ...(await runUnlockScript(machines, heldLock.host, dryRun)) })),
   );
-  const notes = locked.length === 0 ? ['No machine is locked.'] : [];
+
+  const notes = heldLocks.length === 0 ? ['No machine is locked.'] : [];
   const problems: Problem[] = [];
   for (const { host, owner, state, holderProcesses } of answers) {
     const { address } = host;
@@ -187,14 +203,19 @@ export async function freeLocksOfDeadRuns(
     if (dryRun || (state !== 'alive' && state !== 'stuck')) notes.push(message);
     else problems.push({ code: 'E_LOCKED', host: address, step: 'unlock', message, hint: HINTS[state] });
   }
+
   const unlockedHosts = answers.flatMap(({ host, state }) => (state === 'freed' ? [host] : []));
-  const isFree = answers.every(({ state }) => state === 'free');
   return {
     hostsWithFreedLock: unlockedHosts,
     notes,
     problems,
-    explicitOutcome: unlockedHosts.length > 0 ? 'changed' : isFree ? 'converged' : 'differs',
+    explicitOutcome: outcomeOfUnlock(answers),
   };
+}
+
+function outcomeOfUnlock(answers: readonly LockAnswer[]): RunState['explicitOutcome'] {
+  if (answers.some(({ state }) => state === 'freed')) return 'changed';
+  return answers.every(({ state }) => state === 'free') ? 'converged' : 'differs';
 }
 
 interface LockAnswer {
@@ -206,9 +227,10 @@ interface LockAnswer {
 async function runUnlockScript(machines: ClusterMachines, host: CompiledHost, dryRun: boolean): Promise<LockAnswer> {
   const words = ['sh', '-c', shellQuote(unlockScript), 'sh', shellQuote(host.deploy_dir), dryRun ? 'look' : 'free'];
   const { stdout } = await machines.connections.exec(host, words.join(' '));
+
   const lines = (stdout.split('\nstarrocks-ha unlock\n')[1] ?? '').split('\n');
-  const said = lines.find(line => line.startsWith('state '))?.slice('state '.length);
-  const state = STATES.find(one => one === said) ?? 'stuck';
+  const stateWord = lines.find(line => line.startsWith('state '))?.slice('state '.length);
+  const state = STATES.find(knownState => knownState === stateWord) ?? 'stuck';
   const holderProcesses = lines.flatMap(line => {
     const match = /^process (\d+) (.*)$/.exec(line);
     return match === null ? [] : [`${match[2]} (${match[1]})`];
@@ -226,17 +248,17 @@ const HINTS = {
   stuck: 'Log in to the machine and check what that process waits for.',
 };
 
-function lockStateText(address: string, state: LockState, by: string, processes: string): string {
+function lockStateText(address: string, state: LockState, holder: string, processes: string): string {
   switch (state) {
     case 'free':
       return `The lock of ${address} is free again.`;
     case 'alive':
-      return `${address} is locked by ${by}, which still runs: ${processes}.`;
+      return `${address} is locked by ${holder}, which still runs: ${processes}.`;
     case 'left':
-      return `${address} is locked by ${by}. That run is gone, but processes that it started still run: ${processes}. Run unlock with a reason, and not as a dry run, to stop them.`;
+      return `${address} is locked by ${holder}. That run is gone, but processes that it started still run: ${processes}. Run unlock with a reason, and not as a dry run, to stop them.`;
     case 'freed':
-      return `The lock of ${address}, held by ${by}, is free. Processes that it left were stopped: ${processes}. Deploy again.`;
+      return `The lock of ${address}, held by ${holder}, is free. Processes that it left were stopped: ${processes}. Deploy again.`;
     case 'stuck':
-      return `The lock of ${address}, held by ${by}, could not be freed: ${processes || 'its holder belongs to another user'}.`;
+      return `The lock of ${address}, held by ${holder}, could not be freed: ${processes || 'its holder belongs to another user'}.`;
   }
 }

@@ -8,13 +8,14 @@ import type { RunState } from './run-state.ts';
  */
 export function stateAfterLostNetwork({ problems, records }: RunState): Pick<RunState, 'problems' | 'findings'> {
   const isStillTrue = ({ code }: Problem): boolean => code === 'E_LOCK_LOST';
-  const leftOver = ` A step may be half done: a node may stay stopped, or a BE on the blacklist, until the next ${quoteCommand('deploy')}.`;
-  const lost = makeProblem({
+  const halfDoneWarning = ` A step may be half done: a node may stay stopped, or a BE on the blacklist, until the next ${quoteCommand('deploy')}.`;
+  const networkProblem = makeProblem({
     code: 'E_CONNECTION_LOST',
     message:
       'This run has lost its own network: its connections to all machines have ended. It cannot tell how the cluster is.',
-    hint: `Check this computer's network, VPN and jump host, then run ${quoteCommand('status')}.${records.length > 0 ? leftOver : ''}`,
-    detail: problems.filter(one => !isStillTrue(one)).map(({ message }) => message),
+    hint: `Check this computer's network, VPN and jump host, then run ${quoteCommand('status')}.${records.length > 0 ? halfDoneWarning : ''}`,
+    detail: problems.filter(problem => !isStillTrue(problem)).map(({ message }) => message),
   });
-  return { problems: [lost, ...problems.filter(isStillTrue)], findings: [] };
+
+  return { problems: [networkProblem, ...problems.filter(isStillTrue)], findings: [] };
 }

@@ -31,23 +31,25 @@ export interface MachineCheckResults {
   readonly errorsByAddress: ReadonlyMap<string, DeployError>;
 }
 
-type Answered = MachineCheckInput & Required<Pick<MachineCheckInput, 'probeAnswer'>>;
+type ProbedMachine = MachineCheckInput & Required<Pick<MachineCheckInput, 'probeAnswer'>>;
 
 /** Adds to each machine's facts those that need the other machines' answers, such as whether they can connect to it. */
-function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
-  if (all.length < 2) return [...all];
-  const own = formatSelfResolvedIps(all);
-  const blocked = all.flatMap(one =>
-    (['nodes', 'prometheus', 'haproxy'] as const).flatMap(source => blockedRoutes(one, source)),
+function withFactsFromPeers(probedMachines: readonly ProbedMachine[]): ProbedMachine[] {
+  if (probedMachines.length < 2) return [...probedMachines];
+
+  const selfResolvedIps = formatSelfResolvedIps(probedMachines);
+  const blocked = probedMachines.flatMap(probed =>
+    (['nodes', 'prometheus', 'haproxy'] as const).flatMap(source => blockedRoutes(probed, source)),
   );
-  const shut = new Set(blocked.map(({ toAddress }) => toAddress));
-  return all.map(one => {
+  const unreachableAddresses = new Set(blocked.map(({ toAddress }) => toAddress));
+
+  return probedMachines.map(probed => {
     const machineFacts = {
-      ...one.probeAnswer.machineFacts,
-      [UNREACHABLE_FROM_PEERS_PROBE_NAME]: shut.has(one.host.address) ? 'yes' : 'no',
-      [SELF_RESOLVED_IPS_PROBE_NAME]: own,
+      ...probed.probeAnswer.machineFacts,
+      [UNREACHABLE_FROM_PEERS_PROBE_NAME]: unreachableAddresses.has(probed.host.address) ? 'yes' : 'no',
+      [SELF_RESOLVED_IPS_PROBE_NAME]: selfResolvedIps,
     };
-    return { ...one, probeAnswer: { ...one.probeAnswer, machineFacts } };
+    return { ...probed, probeAnswer: { ...probed.probeAnswer, machineFacts } };
   });
 }
 
@@ -75,12 +77,13 @@ export class MachineExaminer {
     const machines = reachedMachines(await this.#machines.observeMachines());
     const fleet = { desired: this.#options.desired.cluster, machines };
     const errorsByAddress = new Map([...this.#machines.unreached].filter(([address]) => !machines.has(address)));
-    const all = await Promise.all(
+
+    const probedMachines = await Promise.all(
       this.#hosts.map(async host => {
         const machine = machines.get(host.address);
         if (machine === undefined) return [];
         try {
-          return [await this.#ask({ host, machine, fleet })];
+          return [await this.#probeMachine({ host, machine, fleet })];
         } catch (error) {
           if (!(error instanceof DeployError)) throw error;
           // A machine that fails here must not hide the results of the others.
@@ -89,27 +92,29 @@ export class MachineExaminer {
         }
       }),
     );
-    const examined = withWhatOthersKnow(all.flat());
+
+    const examined = withFactsFromPeers(probedMachines.flat());
     return {
-      machines: examined.map(one => ({ ...one, conditionResults: evaluateAllMachineConditions(one) })),
+      machines: examined.map(probed => ({ ...probed, conditionResults: evaluateAllMachineConditions(probed) })),
       errorsByAddress,
     };
   }
 
-  async #ask(one: Pick<MachineCheckInput, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
-    const { host } = one;
-    const asked = probesForMachineChecks(host, one.fleet);
+  async #probeMachine(input: Pick<MachineCheckInput, 'host' | 'machine' | 'fleet'>): Promise<ProbedMachine> {
+    const { host } = input;
+    const questions = probesForMachineChecks(host, input.fleet);
     const { connections } = this.#machines;
     const [{ stdout }, forwards] = await Promise.all([
-      connections.exec(host, probeCommand(asked)),
+      connections.exec(host, probeCommand(questions)),
       connections.forwards(host),
     ]);
-    const { machineFacts, connectResultsByTarget } = parseProbeAnswer(asked, stdout);
+
+    const { machineFacts, connectResultsByTarget } = parseProbeAnswer(questions, stdout);
     const probeAnswer = {
-      machineFacts: { ...machineFacts, forwards: forwards === null ? '?' : forwards ? 'yes' : 'no' },
+      machineFacts: { ...machineFacts, forwards: yesNoOrUnknown(forwards) },
       connectResultsByTarget,
     };
-    return { ...one, probeAnswer, files: this.#options.desired.filesByHost.get(host.address) ?? new Map() };
+    return { ...input, probeAnswer, files: this.#options.desired.filesByHost.get(host.address) ?? new Map() };
   }
 
   /**
@@ -123,8 +128,8 @@ export class MachineExaminer {
     title: string,
   ): Promise<string | null> {
     const started = new Date().toISOString();
-    const error = await this.#apply(examined, changes);
-    await this.#record(examined, { title, outcome: error === null ? 'done' : 'failed', started });
+    const error = await this.#applyChanges(examined, changes);
+    await this.#recordFix(examined, { title, outcome: error === null ? 'done' : 'failed', started });
     return error;
   }
 
@@ -133,7 +138,7 @@ export class MachineExaminer {
     return unwrittenRecordWarnings([...this.#unrecorded]);
   }
 
-  async #record(
+  async #recordFix(
     { host, machine }: Pick<ExaminedMachine, 'host' | 'machine'>,
     fix: Omit<AuditRecord['steps'][number], 'ended'>,
   ): Promise<void> {
@@ -141,25 +146,29 @@ export class MachineExaminer {
     const ended = new Date().toISOString();
     const steps = [...(this.#fixesByAddress.get(host.address) ?? []), { ...fix, ended }];
     this.#fixesByAddress.set(host.address, steps);
+
     const outcome = steps.some(step => step.outcome === 'failed') ? 'failed' : 'changed';
     const record = commandRecord(
       { cluster: desired.cluster.cluster, mode: 'doctor', outcome, started: this.#started, ended, steps },
       provenance,
     );
+
     // Without its disk, deploy_dir must stay empty.
     const isUnmounted = machine.unmounted_folders?.includes(host.deploy_dir) === true;
-    if (isUnmounted || (await keepTaskRecord(this.#machines.connections, [host], record, 'create')).length > 0)
-      this.#unrecorded.add(host.address);
-    else this.#unrecorded.delete(host.address);
+    const isRecorded =
+      !isUnmounted && (await keepTaskRecord(this.#machines.connections, [host], record, 'create')).length === 0;
+    if (isRecorded) this.#unrecorded.delete(host.address);
+    else this.#unrecorded.add(host.address);
   }
 
-  async #apply(
+  async #applyChanges(
     { host, machine }: Pick<ExaminedMachine, 'host' | 'machine'>,
     changes: readonly MachineChange[],
   ): Promise<string | null> {
     const { connections } = this.#machines;
     const sudo = host.ssh.sudo || machine.is_without_root === true ? 'sudo -n ' : '';
     const limits = { timeoutMs: CHANGE_MS, maxBytes: 2 ** 20 };
+
     for (const change of changes) {
       const { exitCode, stdout, stderr } = await connections
         .reached(host.address)
@@ -172,4 +181,9 @@ export class MachineExaminer {
   close(): Promise<void> {
     return this.#machines.close();
   }
+}
+
+function yesNoOrUnknown(answer: boolean | null): string {
+  if (answer === null) return '?';
+  return answer ? 'yes' : 'no';
 }

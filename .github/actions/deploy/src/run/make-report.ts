@@ -48,29 +48,34 @@ type ReportOptions = Pick<
 export function buildRunReport(
   options: ReportOptions,
   machines: Pick<ClusterMachines, 'unreached'>,
-  whole: RunState,
+  fullState: RunState,
 ): RunReport {
-  const state = withoutBlacklistRemovalSteps(whole);
+  const state = withoutBlacklistRemovalSteps(fullState);
   const { cluster } = options.desired;
+
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
-  const computing =
+  const computeNodes =
     rows?.backends.filter(({ is_compute_node }) => is_compute_node === true).map(row => row.raw_columns) ?? [];
   const tools = state.world === null ? [] : monitoringTableRows(cluster, state.world);
   const proxies = state.world === null ? [] : proxyTableRows(cluster, state.world);
-  const problems = [...state.problems, ...failed(state)];
+
+  const problems = [...state.problems, ...failuresOfSkippedHosts(state)];
   const waiting = state.postponed.filter(({ broken }) => broken !== true);
   const withWayOut = <P extends Problem>(refusals: readonly P[]): readonly P[] =>
     state.world === null || VERB_DESCRIPTIONS[options.mode].kind !== 'change'
       ? refusals
       : withGeneralWayOut(refusals, cluster, state.world);
-  const refused = refusedStops(options, state);
-  const steps = [...(state.plan?.waves.flatMap(wave => wave.steps) ?? []), ...refused];
+
+  const refusedSteps = refusedStops(options, state);
+  const steps = [...(state.plan?.waves.flatMap(wave => wave.steps) ?? []), ...refusedSteps];
   const plan =
     state.worldBefore === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.worldBefore, steps);
+
   const { secrets } = state;
   const unhealthy = state.world === null ? [] : unhealthyNodeKeys(cluster, state.world);
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
   const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
+
   return {
     format: 1,
     mode: options.mode,
@@ -86,19 +91,19 @@ export function buildRunReport(
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,
     approval: state.plan === null ? null : approvalForPlan(cluster, state.plan, secrets && approvableSecrets(secrets)),
-    outcome: outcome(options, state),
+    outcome: outcomeOfRun(options, state),
     ...(failsAfterSteps(state) && { partial: true }),
     ...(plan !== null && { headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; ') }),
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(onlyObserves && state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world) }),
     ...machinesAfterStart(options, state),
     ...(unhealthy.length > 0 && { unhealthy_nodes: unhealthy }),
-    waves: waves(options, state),
-    rows: steps.length === 0 ? null : contract(cluster, state),
+    waves: waveReports(options, state),
+    rows: steps.length === 0 ? null : memberChangesOfPlan(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
     hosts: hostReports(options, machines, state),
-    steps: [...stepReports(state), ...refused.map(step => stepReport(step, 'planned', null, null))],
-    elsewhere: elsewhere(options, state),
+    steps: [...stepReports(state), ...refusedSteps.map(step => stepReport(step, 'planned', null, null))],
+    elsewhere: differingHostsOutsideRequest(options, state),
     findings: [...state.findings, ...hungNodeWarnings(cluster, options.request, state.worldBefore)],
     ...(statements.length > 0 && { statements }),
     problems: withWayOut(problems),
@@ -109,7 +114,7 @@ export function buildRunReport(
         ...(options.warnings ?? []),
         ...(secrets ? secretWarnings(cluster, secrets) : []),
         ...(onlyObserves ? [] : (plan?.dangers ?? [])),
-        ...dangers(options, state),
+        ...dangersOfRun(options, state),
         ...obsoleteComposeFileWarnings(options, state.worldBefore),
       ],
       new Set(cluster.hosts.map(({ address }) => address)),
@@ -127,7 +132,7 @@ export function buildRunReport(
     frontends: rows?.frontends.map(row => row.raw_columns) ?? [],
     backends:
       rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw_columns) ?? [],
-    ...(computing.length > 0 && { compute_nodes: computing }),
+    ...(computeNodes.length > 0 && { compute_nodes: computeNodes }),
     ...(tools.length > 0 && { tools }),
     ...(proxies.length > 0 && { proxies }),
     logs: state.logs,
@@ -147,13 +152,17 @@ function machinesAfterStart({ mode, desired }: ReportOptions, state: RunState): 
 
 /** A `stop` that is refused before its first step has no plan. Its report shows the stops that were asked for. */
 function refusedStops({ desired, request }: ReportOptions, { plan, worldBefore: world }: RunState): Step[] {
-  if (request?.intent !== 'stop' || world === null || plan?.waves.length !== 0 || plan.problems.length === 0) return [];
+  if (request?.intent !== 'stop' || world === null) return [];
+  const isRefusedAtOnce = plan?.waves.length === 0 && plan.problems.length > 0;
+  if (!isRefusedAtOnce) return [];
+
   return requestedStops(buildView({ desired: desired.cluster, world, request, progress: EMPTY_RUN_PROGRESS }));
 }
 
 /** Returns the script that ends the warning of tables with few replicas; [] without that warning. */
 function advisedStatements(desired: ClusterJson, { world, findings }: RunState): string[] {
   if (world?.table_replication.known !== true || findings.every(({ kind }) => kind !== FEW_REPLICAS.name)) return [];
+
   const tables = tablesBelowDefaultReplicas(desired, world.table_replication.value);
   const replicas = desired.default_replication_num;
   return [
@@ -167,15 +176,15 @@ export const SET_ROOT_PASSWORD_HINT = 'Set `password: true` under `starrocks` in
 /** Warns at the end of a deploy that has logged in without a password. */
 function openRootAdvice({ mode, dryRun, desired }: ReportOptions, { world, plan, records }: RunState): string[] {
   const hasDeployed = mode === 'deploy' && !dryRun && (records.length > 0 || (plan?.waves.length ?? 0) === 0);
-  return hasDeployed && desired.cluster.password_env === null && world?.cluster.known === true
-    ? [`root has no password, so anyone who reaches an FE can log in as root. ${SET_ROOT_PASSWORD_HINT}`]
-    : [];
+  const isRootOpen = desired.cluster.password_env === null && world?.cluster.known === true;
+  if (!hasDeployed || !isRootOpen) return [];
+  return [`root has no password, so anyone who reaches an FE can log in as root. ${SET_ROOT_PASSWORD_HINT}`];
 }
 
 /** Returns the problems of machines that the run skipped, except those that it has already reported. */
-const failed = ({ problems, postponed }: RunState): Problem[] =>
+const failuresOfSkippedHosts = ({ problems, postponed }: RunState): Problem[] =>
   failuresAmongPostponedChanges(postponed).filter(
-    ({ code, host }) => !problems.some(one => one.code === code && one.host === host),
+    ({ code, host }) => !problems.some(reported => reported.code === code && reported.host === host),
   );
 
 /** Whether the plan has not run, and a deploy would take its steps and only then fail. */
@@ -184,73 +193,87 @@ const failsAfterSteps = (state: RunState): boolean =>
   state.plan.waves.length > 0 &&
   state.records.length === 0 &&
   state.problems.every(isUnreachedHostProblem) &&
-  failed(state).length > 0;
+  failuresOfSkippedHosts(state).length > 0;
 
 /** For a run that is limited to some hosts or one service, returns the hosts that still differ from cluster.yaml. */
-function elsewhere({ desired, request }: ReportOptions, { world, plan }: RunState): string[] {
-  const all = request === undefined || (request.hosts === null && request.service === null);
-  if (all || request.intent !== 'converge' || world === null || plan === null) return [];
-  const left = makePlan(desired.cluster, world, FULL_DEPLOY).waves.flatMap(wave => wave.steps);
-  return [...new Set(left.flatMap(step => step.host ?? []))];
+function differingHostsOutsideRequest({ desired, request }: ReportOptions, { world, plan }: RunState): string[] {
+  const coversEverything = request === undefined || (request.hosts === null && request.service === null);
+  if (coversEverything || request.intent !== 'converge' || world === null || plan === null) return [];
+
+  const remainingSteps = makePlan(desired.cluster, world, FULL_DEPLOY).waves.flatMap(wave => wave.steps);
+  return [...new Set(remainingSteps.flatMap(step => step.host ?? []))];
 }
 
-function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
+function waveReports({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
   if (plan === null) return [];
+
   const impact = availabilityImpactPerWave(desired.cluster, plan);
-  return plan.waves.map((wave, at) => ({
+  return plan.waves.map((wave, index) => ({
     title: wave.title,
     steps: wave.steps.map(step => ({
       ...toPlannedStepReport(step),
       seconds: expectedSecondsIn(wave.worldBefore, step),
     })),
-    impact: impact[at] ?? null,
+    impact: impact[index] ?? null,
   }));
 }
 
-function contract(desired: ClusterJson, { plan, worldBefore }: RunState): ExpectedMemberChanges | null {
+function memberChangesOfPlan(desired: ClusterJson, { plan, worldBefore }: RunState): ExpectedMemberChanges | null {
   if (plan === null || worldBefore === null) return null;
+
   // Predict changes to the FE and BE lists only if the current lists could be read from a leader, or the cluster is
   // new.
   const isKnown = worldBefore.cluster.known || readOnlyView(desired, worldBefore).frontends.every(wasNodeNeverDeployed);
   return isKnown ? expectedMemberChanges(worldBefore, plan.worldAfter) : null;
 }
 
-function outcome(options: ReportOptions, state: RunState): RunOutcome {
+function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
   const { problems, findings, plan, records } = state;
   const verb = VERB_DESCRIPTIONS[options.mode];
   if (state.explicitOutcome !== null && problems.length === 0) return state.explicitOutcome;
-  const changed = records.some(record => record.outcome !== 'not-begun');
-  const left = failed(state);
-  const broken = findings.some(finding => finding.severity === 'error');
-  const wrong = problems.length + left.length > 0 || broken;
-  // A drift check that could observe the cluster ends with `differs` and not `failed`, however bad the differences are.
-  if (wrong && verb.watchesDrift && state.world !== null) return 'differs';
-  if (wrong && changed) return 'failed';
-  const refused = plan !== null && plan.problems.length + left.length > 0;
-  const now = plan?.waves.filter(wave => !wave.isLeftToLaterRun).length ?? 0;
-  const stopped = !verb.isPreview && now > 0 && !broken;
-  if (wrong) return verb.kind !== 'observe' && (refused || stopped) ? 'refused' : 'failed';
+
+  const hasChanged = records.some(record => record.outcome !== 'not-begun');
+  const skippedFailures = failuresOfSkippedHosts(state);
+  const hasErrorFinding = findings.some(finding => finding.severity === 'error');
+  const hasStepsForThisRun = plan?.waves.some(wave => !wave.isLeftToLaterRun) ?? false;
+
+  const hasTrouble = problems.length + skippedFailures.length > 0 || hasErrorFinding;
+  if (hasTrouble) {
+    // A drift check that could observe the cluster ends with `differs` and not `failed`, however bad the differences are.
+    if (verb.watchesDrift && state.world !== null) return 'differs';
+    if (hasChanged) return 'failed';
+
+    const isRefusedByPlan = plan !== null && plan.problems.length + skippedFailures.length > 0;
+    const isStoppedBeforeSteps = !verb.isPreview && hasStepsForThisRun && !hasErrorFinding;
+    return verb.kind !== 'observe' && (isRefusedByPlan || isStoppedBeforeSteps) ? 'refused' : 'failed';
+  }
+
   if (state.postponed.length > 0 || findings.some(isBackupDeviation)) return 'differs';
-  const drains = findings.some(finding => finding.kind === 'draining');
-  if (changed) return drains ? 'draining' : 'changed';
-  if (now > 0) return 'differs';
-  if (drains || plan?.waitsForDrain === true) return 'draining';
+  const isDraining = findings.some(finding => finding.kind === 'draining');
+  if (hasChanged) return isDraining ? 'draining' : 'changed';
+  if (hasStepsForThisRun) return 'differs';
+  if (isDraining || plan?.waitsForDrain === true) return 'draining';
+
   return verb.appliesWholeClusterYaml ? 'unchanged' : 'converged';
 }
 
-const iso = (time: number | null): string | null => (time === null ? null : new Date(time).toISOString());
+const isoTime = (time: number | null): string | null => (time === null ? null : new Date(time).toISOString());
 
 export function stepReports({ plan, records, problems }: RunState): StepReport[] {
-  const begun = new Set(records.map(({ title }) => title));
-  const ran = records.length > 0;
+  const begunTitles = new Set(records.map(({ title }) => title));
+  const hasRun = records.length > 0;
+
   // List the planned steps that never began. After a successful run they were not needed, so list only postponed ones.
-  const open = (plan?.waves ?? []).filter(wave => !ran || problems.length > 0 || wave.isLeftToLaterRun === true);
-  const rest = open.flatMap(wave => wave.steps).filter(step => !begun.has(stepTitle(step)));
+  const openWaves = (plan?.waves ?? []).filter(
+    wave => !hasRun || problems.length > 0 || wave.isLeftToLaterRun === true,
+  );
+  const unstartedSteps = openWaves.flatMap(wave => wave.steps).filter(step => !begunTitles.has(stepTitle(step)));
+
   return [
     ...records.map(({ step, outcome, startedAtMs, endedAtMs }) =>
-      stepReport(step, outcome, iso(startedAtMs), iso(endedAtMs)),
+      stepReport(step, outcome, isoTime(startedAtMs), isoTime(endedAtMs)),
     ),
-    ...rest.map(step => stepReport(step, ran ? 'not-begun' : 'planned', null, null)),
+    ...unstartedSteps.map(step => stepReport(step, hasRun ? 'not-begun' : 'planned', null, null)),
   ];
 }
 
@@ -264,16 +287,15 @@ function stepReport(
   return { title: stepTitle(step), host, service, reason, outcome, started, ended };
 }
 
-function dangers(
+function dangersOfRun(
   { mode, desired: { cluster } }: ReportOptions,
   { plan, worldBefore, notes, records }: RunState,
 ): string[] {
   // A run that only observes restarts nothing.
-  const rollout =
-    plan === null || worldBefore === null || VERB_DESCRIPTIONS[mode].kind === 'observe'
-      ? []
-      : rolloutDangers(cluster, worldBefore, plan.waves, records.length > 0 ? 'begun' : 'planned');
-  return [...rollout, ...notes];
+  if (plan === null || worldBefore === null || VERB_DESCRIPTIONS[mode].kind === 'observe') return [...notes];
+
+  const phase = records.length > 0 ? 'begun' : 'planned';
+  return [...rolloutDangers(cluster, worldBefore, plan.waves, phase), ...notes];
 }
 
 function hostReports(
@@ -281,40 +303,52 @@ function hostReports(
   machines: Pick<ClusterMachines, 'unreached'>,
   state: RunState,
 ): HostReport[] {
-  const planned = state.plan?.waves.flatMap(wave => wave.steps) ?? [];
+  const allPlannedSteps = state.plan?.waves.flatMap(wave => wave.steps) ?? [];
   const declared = options.desired.cluster.hosts;
   const leaving = (state.world?.leaving_hosts ?? []).filter(({ address }) =>
     declared.every(host => host.address !== address),
   );
+
   return [...declared, ...leaving].map(host => {
     const { address } = host;
     // Updating a machine's list of the other FEs does not count as a change.
-    const steps = state.records.filter(({ step }) => step.host === address && step.action !== 'remember');
-    const mine = planned.filter(step => step.host === address && step.action !== 'remember');
-    const services = [...new Set([...steps.map(one => one.step), ...mine].flatMap(step => step.service ?? []))];
-    const reported = (outcome: HostOutcome, why: string): HostReport => ({
+    const records = state.records.filter(({ step }) => step.host === address && step.action !== 'remember');
+    const plannedSteps = allPlannedSteps.filter(step => step.host === address && step.action !== 'remember');
+    const services = [
+      ...new Set([...records.map(({ step }) => step), ...plannedSteps].flatMap(step => step.service ?? [])),
+    ];
+    const hostReport = (outcome: HostOutcome, why: string): HostReport => ({
       address,
       outcome,
       why,
       services: services.sort(byName),
     });
-    if (host.maintenance) return reported('maintenance', 'it is in maintenance');
+
+    if (host.maintenance) return hostReport('maintenance', 'it is in maintenance');
     const unreached = machines.unreached.get(address);
     if (unreached !== undefined && options.request?.recovery?.lost.has(address) === true)
-      return reported('unchanged', 'it is lost');
+      return hostReport('unchanged', 'it is lost');
     if (unreached !== undefined && declared.includes(host))
-      return reported('failed', unreached.problem.message.replace(/\.$/, ''));
-    const problem = [...state.problems, ...failed(state)].find(one => one.host === address);
-    if (problem !== undefined) return reported('failed', firstLine(problem.message));
-    const undone = mine.filter(step => !steps.some(one => one.outcome === 'done' && one.title === stepTitle(step)));
+      return hostReport('failed', unreached.problem.message.replace(/\.$/, ''));
+
+    const problem = [...state.problems, ...failuresOfSkippedHosts(state)].find(problem => problem.host === address);
+    if (problem !== undefined) return hostReport('failed', firstLine(problem.message));
+
+    const isDone = (step: Step) =>
+      records.some(({ outcome, title }) => outcome === 'done' && title === stepTitle(step));
     const cause = state.problems[0];
-    if (undone.length > 0 && cause !== undefined) {
-      return reported('not-reached', `because of ${cause.host ?? 'the cluster'}: ${firstLine(cause.message)}`);
+    if (!plannedSteps.every(isDone) && cause !== undefined) {
+      return hostReport('not-reached', `because of ${cause.host ?? 'the cluster'}: ${firstLine(cause.message)}`);
     }
-    if (steps.length > 0) return reported('applied', steps.map(one => one.step.action).join(', '));
-    if (mine.length > 0) return reported('planned', mine.map(step => step.action).join(', '));
-    const later = state.postponed.find(one => one.host === address);
-    return reported('unchanged', later === undefined ? '' : `something is left for later: ${firstLine(later.message)}`);
+
+    if (records.length > 0) return hostReport('applied', records.map(({ step }) => step.action).join(', '));
+    if (plannedSteps.length > 0) return hostReport('planned', plannedSteps.map(step => step.action).join(', '));
+
+    const postponed = state.postponed.find(change => change.host === address);
+    return hostReport(
+      'unchanged',
+      postponed === undefined ? '' : `something is left for later: ${firstLine(postponed.message)}`,
+    );
   });
 }
 
@@ -328,14 +362,16 @@ const byName = (a: ServiceName | string, b: ServiceName | string): number => a.l
  */
 export function withoutBlacklistRemovalSteps(state: RunState): RunState {
   const { plan } = state;
-  const [endsPlanned, endsDone] = [endsOfStops(), endsOfStops()];
+  const isPlannedReadmission = readmissionDetector();
+  const isRecordedReadmission = readmissionDetector();
   const waves = plan?.waves
-    .map(wave => ({ ...wave, steps: wave.steps.filter(step => !endsPlanned(step)) }))
+    .map(wave => ({ ...wave, steps: wave.steps.filter(step => !isPlannedReadmission(step)) }))
     .filter(({ steps }) => steps.length > 0);
+
   return {
     ...state,
     plan: plan && { ...plan, waves: waves ?? [] },
-    records: state.records.filter(({ step, outcome }) => !endsDone(step) || outcome !== 'done'),
+    records: state.records.filter(({ step, outcome }) => !isRecordedReadmission(step) || outcome !== 'done'),
   };
 }
 
@@ -343,12 +379,14 @@ export function withoutBlacklistRemovalSteps(state: RunState): RunState {
  * Returns a function to call with each step in order. It says whether the step readmits a BE that an earlier step
  * blacklisted.
  */
-function endsOfStops(): (step: Step) => boolean {
-  const takenOut = new Set<string>();
+function readmissionDetector(): (step: Step) => boolean {
+  const blacklisted = new Set<string>();
   return ({ action, operations }) => {
-    const keys = operations.flatMap(one => (one.kind === 'writeBlacklisted' ? nodeKey(one.host, one.service) : []));
-    if (action === 'readmit') return keys.every(key => takenOut.has(key));
-    for (const key of keys) takenOut.add(key);
+    const keys = operations.flatMap(operation =>
+      operation.kind === 'writeBlacklisted' ? nodeKey(operation.host, operation.service) : [],
+    );
+    if (action === 'readmit') return keys.every(key => blacklisted.has(key));
+    for (const key of keys) blacklisted.add(key);
     return false;
   };
 }
@@ -357,6 +395,7 @@ function endsOfStops(): (step: Step) => boolean {
 function adoptedContainerAdvice({ mode, desired }: ReportOptions, world: World | null): string[] {
   if (world === null || (mode !== 'adopt' && mode !== 'status')) return [];
   const { frontends, backends } = readOnlyView(desired.cluster, world);
+
   const count = [...frontends, ...backends].filter(({ container }) => container?.is_adopted === true).length;
   if (count === 0) return [];
   return [
@@ -372,13 +411,17 @@ export function obsoleteComposeFileWarnings(
   { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,
   before: World | null,
 ): string[] {
-  const files = new Map<string, string[]>();
-  for (const { address, deploy_dir } of VERB_DESCRIPTIONS[mode].intent === 'adopt' ? desired.cluster.hosts : []) {
+  if (VERB_DESCRIPTIONS[mode].intent !== 'adopt') return [];
+
+  const hostsByFile = new Map<string, string[]>();
+  for (const { address, deploy_dir } of desired.cluster.hosts) {
     const machine = before?.hosts[address];
-    const there =
-      machine?.known === true ? machine.value.hand_made_containers.flatMap(one => one.compose_file ?? []) : [];
-    for (const file of new Set(there))
-      if (posix.dirname(file) !== deploy_dir) files.set(file, [...(files.get(file) ?? []), address]);
+    if (machine?.known !== true) continue;
+    const composeFiles = machine.value.hand_made_containers.flatMap(container => container.compose_file ?? []);
+    for (const file of new Set(composeFiles)) {
+      if (posix.dirname(file) !== deploy_dir) hostsByFile.set(file, [...(hostsByFile.get(file) ?? []), address]);
+    }
   }
-  return [...files].map(([file, hosts]) => `${file} on ${addressRangeText(hosts)} is no longer used: rename it.`);
+
+  return [...hostsByFile].map(([file, hosts]) => `${file} on ${addressRangeText(hosts)} is no longer used: rename it.`);
 }

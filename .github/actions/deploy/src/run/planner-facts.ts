@@ -38,48 +38,54 @@ export async function gatherFactsForPlanner(
 }> {
   const { desired, generatedFolder } = options;
   const { cluster } = desired;
-  const seen = await findClusterOnFormerHosts(options, machines, ofDeclaredMachines);
-  const [former, known, back, old_locations_by_host, irreversible_settings] = await Promise.all([
-    findFactsOfFormerHosts(options, seen),
-    findHostsAwaitingRemoval(generatedFolder, cluster, seen),
-    findRemovedHostsRunningAgain(options, seen),
-    findRemovedLocationLabels(generatedFolder, cluster, seen),
-    findDowngradeBlockers(generatedFolder, cluster, seen, names =>
-      machines.liveCluster.settings.beSettings(seen, names),
-    ),
-  ]);
-  const returned = back.filter(({ address }) => known.every(host => host.address !== address));
-  const leaving = [...known, ...returned];
-  const followed = await machines.follow(
+  const observed = await findClusterOnFormerHosts(options, machines, ofDeclaredMachines);
+  const [formerHostFacts, awaitingRemoval, runningAgain, old_locations_by_host, irreversible_settings] =
+    await Promise.all([
+      findFactsOfFormerHosts(options, observed),
+      findHostsAwaitingRemoval(generatedFolder, cluster, observed),
+      findRemovedHostsRunningAgain(options, observed),
+      findRemovedLocationLabels(generatedFolder, cluster, observed),
+      findDowngradeBlockers(generatedFolder, cluster, observed, names =>
+        machines.liveCluster.settings.beSettings(observed, names),
+      ),
+    ]);
+
+  const returnedHosts = runningAgain.filter(({ address }) => awaitingRemoval.every(host => host.address !== address));
+  const leavingHosts = [...awaitingRemoval, ...returnedHosts];
+  const withLeavingHosts = await machines.follow(
     {
-      ...seen,
-      ...former,
-      ...diffSettingsAgainstMachines(desired, seen),
+      ...observed,
+      ...formerHostFacts,
+      ...diffSettingsAgainstMachines(desired, observed),
       old_locations_by_host,
       irreversible_settings,
     },
-    leaving,
+    leavingHosts,
   );
+
   const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
-  const texts = desiredAndDeployedFileReaders(desired, followed);
-  const world =
-    mayPlan && machines.planNeedsReplicas(followed) ? await machines.withReplicas(followed, 'read') : followed;
+  const texts = desiredAndDeployedFileReaders(desired, withLeavingHosts);
+  const needsReplicas = mayPlan && machines.planNeedsReplicas(withLeavingHosts);
+  const world = needsReplicas ? await machines.withReplicas(withLeavingHosts, 'read') : withLeavingHosts;
+
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
-  const notes = unreachable.map(
+  const unreachableNotes = unreachable.map(
     ({ host, reason }) =>
       `${host.address} leaves the cluster while it is unreachable: ${reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
   );
+  const returnedNotes = returnedHosts.map(returnedHostNote);
+  const handEditNotes = mayPlan ? describeHandEdits(cluster, world, texts) : [];
   return {
     world,
-    notes: [...notes, ...returned.map(returnedHostNote), ...(mayPlan ? describeHandEdits(cluster, world, texts) : [])],
+    notes: [...unreachableNotes, ...returnedNotes, ...handEditNotes],
     removedWhileUnreachable: unreachable.map(({ host }) => host.address),
   };
 }
 
-const removalCommand = (host: CompiledHost): string =>
-  `\`docker rm -f ${allServicesOf(host)
-    .map(({ name }) => name)
-    .join(' ')}\``;
+function removalCommand(host: CompiledHost): string {
+  const containers = allServicesOf(host).map(({ name }) => name);
+  return `\`docker rm -f ${containers.join(' ')}\``;
+}
 
 const returnedHostNote = (host: CompiledHost): string =>
   `${host.address} has left the cluster, but still runs its containers. A deploy removes them, as ${removalCommand(host)} there does.`;
@@ -95,6 +101,7 @@ export async function hasDiscoveredMoreHostsToRemove(
   world: World | null,
 ): Promise<boolean> {
   if (signal.aborted || world === null || !hasLeader(world)) return false;
+
   const leaving = await findHostsAwaitingRemoval(generatedFolder, desired.cluster, world);
   return leaving.some(host => world.leaving_hosts.every(({ address }) => address !== host.address));
 }
@@ -110,34 +117,37 @@ export async function addFactsOfRunningNodes(
 ): Promise<World> {
   const { cluster } = desired;
   const texts = desiredAndDeployedFileReaders(desired, world);
-  const onlyLooks = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
+  const changesNothing = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
   const watchesHealth = VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
   const loadKinds = new Set(['routine load' as const, ...loadRecordOf(world).jobs.map(({ kind }) => kind)]);
-  const [running, measured, tables, withLoads, views, bucket] = await Promise.all([
+
+  const [runningSettings, measuredVitals, tableHealth, withLoads, viewHealth, bucket] = await Promise.all([
     hasLeader(world)
       ? machines.liveCluster.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
       : null,
-    onlyLooks ? machines.liveCluster.vitals.read(world, texts) : null,
-    onlyLooks && world.cluster.known ? machines.liveCluster.replicas.health(world, world.cluster.value) : null,
+    changesNothing ? machines.liveCluster.vitals.read(world, texts) : null,
+    changesNothing && world.cluster.known ? machines.liveCluster.replicas.health(world, world.cluster.value) : null,
     machines.withLoads(world, [...loadKinds]),
     watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
     watchesHealth ? machines.liveCluster.probes.bucketHealth(world, mode === 'diagnose' ? 'write' : 'read') : null,
   ]);
+
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.
   const rows =
-    onlyLooks || mode === 'drop' ? await machines.liveCluster.replicas.withDrains(world.cluster) : world.cluster;
-  const vitals = Object.entries(vitalsFromSettings(readOnlyView(cluster, world), texts, running ?? {}));
+    changesNothing || mode === 'drop' ? await machines.liveCluster.replicas.withDrains(world.cluster) : world.cluster;
+
+  const vitals = Object.entries(vitalsFromSettings(readOnlyView(cluster, world), texts, runningSettings ?? {}));
   return {
     ...withLoads,
-    ...tables,
-    ...views,
+    ...tableHealth,
+    ...viewHealth,
     ...bucket,
     cluster: rows,
-    ...((running !== null || hasEditedFiles(world)) && {
-      setting_drift_by_node: findSettingDrift(cluster, world, texts, running ?? {}),
+    ...((runningSettings !== null || hasEditedFiles(world)) && {
+      setting_drift_by_node: findSettingDrift(cluster, world, texts, runningSettings ?? {}),
     }),
     vitals_by_node: Object.fromEntries(
-      vitals.map(([key, own]) => [key, { ...own, ...measured?.vitals_by_node?.[key] }]),
+      vitals.map(([key, fromSettings]) => [key, { ...fromSettings, ...measuredVitals?.vitals_by_node?.[key] }]),
     ),
   };
 }
@@ -149,23 +159,23 @@ export async function addFactsOfRunningNodes(
 export async function addFactsOfWorkLeft(
   { desired }: RunOptions,
   machines: ClusterMachines,
-  { before, after: seen }: { readonly before: World; readonly after: World },
+  { before, after: observed }: { readonly before: World; readonly after: World },
 ): Promise<World> {
-  const after = { ...seen, cluster: await machines.liveCluster.replicas.withDrains(seen.cluster) };
+  const after = { ...observed, cluster: await machines.liveCluster.replicas.withDrains(observed.cluster) };
   if (!after.cluster.known) return after;
+
   const { deployedText } = desiredAndDeployedFileReaders(desired, before);
-  if (
-    !mayHaveLostTablets(desired.cluster, after.cluster.value) &&
-    !raisesDefaultReplicas(desired.cluster, deployedText)
-  )
-    return after;
+  const needsTableHealth =
+    mayHaveLostTablets(desired.cluster, after.cluster.value) || raisesDefaultReplicas(desired.cluster, deployedText);
+  if (!needsTableHealth) return after;
+
   // Clients may have created tables during the deploy.
   const unread = { ...after, table_replication: NOT_READ };
   return { ...after, ...(await machines.liveCluster.replicas.health(unread, after.cluster.value)) };
 }
 
 /** The timeout for contacting a machine that was removed while unreachable. It is short, as most never come back. */
-const LIMIT_MS = 4000;
+const REMOVED_HOST_LIMIT_MS = 4000;
 const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
 
 /**
@@ -173,25 +183,22 @@ const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
  * back on. Neither StarRocks nor cluster.yaml knows them any more.
  */
 async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
-  const unseen = new Set(
+  const removedAddresses = new Set(
     [...reachedMachines(hosts).values()].flatMap(
       ({ hosts_removed_while_unreachable = [] }) => hosts_removed_while_unreachable,
     ),
   );
-  if (unseen.size === 0) return [];
-  const removed = await findRemovedHosts(options.generatedFolder, options.desired.cluster);
-  const found = await Promise.all(
-    removed
-      .filter(({ address }) => unseen.has(address))
-      .map(async host =>
-        (await withDeadline(hasRunningContainers(host, options), { limitMs: LIMIT_MS, timeoutError }).catch(
-          () => false,
-        ))
-          ? [host]
-          : [],
-      ),
-  );
-  return found.flat();
+  if (removedAddresses.size === 0) return [];
+
+  const removedHosts = await findRemovedHosts(options.generatedFolder, options.desired.cluster);
+  const candidates = removedHosts.filter(({ address }) => removedAddresses.has(address));
+  const isRunningAgain = (host: CompiledHost): Promise<boolean> =>
+    withDeadline(hasRunningContainers(host, options), { limitMs: REMOVED_HOST_LIMIT_MS, timeoutError }).catch(
+      () => false,
+    );
+
+  const answers = await Promise.all(candidates.map(isRunningAgain));
+  return candidates.filter((_, index) => answers[index]);
 }
 
 async function hasRunningContainers(
@@ -200,10 +207,11 @@ async function hasRunningContainers(
 ): Promise<boolean> {
   const { stdout } = await execOnce({ ...ssh, address }, `${ssh.sudo ? 'sudo -n ' : ''}${LIST_CONTAINERS}`, {
     ...sshOptions,
-    limitSeconds: LIMIT_MS / 1000,
-    timeoutMs: LIMIT_MS,
+    limitSeconds: REMOVED_HOST_LIMIT_MS / 1000,
+    timeoutMs: REMOVED_HOST_LIMIT_MS,
     maxBytes: 2 ** 20,
   });
+
   const label = `starrocks-ha.cluster=${desired.cluster.cluster}`;
   return stdout.split('\n').some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
 }

@@ -40,18 +40,27 @@ const changesWholeCluster = ({ waves }: Plan): boolean =>
 export async function checkMarkers(options: RunOptions, world: World): Promise<void> {
   const { desired, cloneFolder, provenance, mode } = options;
   const history = new DeployedHistory(options.generatedFolder);
-  let asked: Promise<string | null> | undefined;
-  const head = () => (asked ??= options.headOfMain());
+  let headCommit: Promise<string | null> | undefined;
+  const head = () => {
+    headCommit ??= options.headOfMain();
+    return headCommit;
+  };
+
   for (const { address } of requestedHosts(options)) {
     const answer = world.hosts[address];
     if (answer?.known !== true || answer.value.last_deploy?.cluster !== desired.cluster.cluster) continue;
+
     const marker = answer.value.last_deploy;
     const isOnMachine = (cluster: ClusterJson): boolean => hasFilesOfCluster(cluster, address, answer.value);
-    const hasDeployedState = async (): Promise<boolean> =>
-      ((mode === 'start' || mode === 'stop') && isOnMachine(desired.cluster)) ||
-      (await history.contains(marker, desired.cluster)) ||
+    const hasDeployedState = async (): Promise<boolean> => {
+      if ((mode === 'start' || mode === 'stop') && isOnMachine(desired.cluster)) return true;
+      if (await history.contains(marker, desired.cluster)) return true;
+
       // One machine's files say nothing about variables or other machines, so they count only in an up-to-date checkout.
-      ((await history.isUpToDate(marker, await head())) && (await history.findSince(marker, isOnMachine)) !== null);
+      const isUpToDate = await history.isUpToDate(marker, await head());
+      return isUpToDate && (await history.findSince(marker, isOnMachine)) !== null;
+    };
+
     await assertSameRepoAndNewerCommit(cloneFolder, provenance, address, marker, { hasDeployedState, head });
   }
 }
@@ -59,23 +68,28 @@ export async function checkMarkers(options: RunOptions, world: World): Promise<v
 /** Returns a warning for each deploy from another branch that this plan may undo. */
 export async function undoneDeployWarnings(options: RunOptions, world: World, plan: Plan): Promise<string[]> {
   if (options.request.intent !== 'converge') return [];
+
   const isWholeCluster = changesWholeCluster(plan);
-  const changed = new Set(plan.waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
-  const deployed = Object.entries(world.hosts).flatMap(([address, answer]) => {
-    const machine = answer.known && (isWholeCluster || changed.has(address)) ? answer.value : null;
+  const changedHosts = new Set(plan.waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
+  const deployedMachines = Object.entries(world.hosts).flatMap(([address, answer]) => {
+    const machine = answer.known && (isWholeCluster || changedHosts.has(address)) ? answer.value : null;
     return machine?.last_deploy ? [{ address, machine, marker: machine.last_deploy }] : [];
   });
+
   const history = new DeployedHistory(options.generatedFolder);
-  const warnings = [...groupBy(deployed, ({ marker }) => marker.commit).values()].map(async machines => {
+  const warnings = [...groupBy(deployedMachines, ({ marker }) => marker.commit).values()].map(async machines => {
     const [{ marker }] = machines;
     const deploy = await describeUnmergedDeploy(options.generatedFolder, options.provenance, marker);
     if (deploy === null || (await history.contains(marker, options.desired.cluster))) return [];
+
     const isOnMachines = (cluster: ClusterJson): boolean =>
       machines.every(({ address, machine }) => hasFilesOfCluster(cluster, address, machine));
     if (!isWholeCluster && (await history.findSince(marker, isOnMachines)) !== null) return [];
-    const where = addressRangeText(machines.map(({ address }) => address));
-    return `The files on ${where} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
+
+    const addresses = addressRangeText(machines.map(({ address }) => address));
+    return `The files on ${addresses} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
   });
+
   return (await Promise.all(warnings)).flat();
 }
 
@@ -87,12 +101,14 @@ export async function withAdviceForShallowClone(
   { generatedFolder }: Pick<RunOptions, 'generatedFolder'>,
   { problems, postponed }: Pick<RunState, 'problems' | 'postponed'>,
 ): Promise<Pick<RunState, 'problems' | 'postponed'>> {
-  const isMeant = ({ code }: Problem): boolean => NOT_IN_HISTORY.has(code);
-  if (![...problems, ...postponed].some(isMeant) || !(await isShallowClone(generatedFolder)))
-    return { problems, postponed };
-  const fetch = way`This clone is shallow, so it lacks older commits. Run ${byHand('other', '`git fetch --unshallow`')}, and ${RUN_AGAIN}.`;
-  const advised = <P extends Problem>(one: P): P => (isMeant(one) ? { ...one, ...fetch } : one);
-  return { problems: problems.map(advised), postponed: postponed.map(advised) };
+  const isNotInHistory = ({ code }: Problem): boolean => NOT_IN_HISTORY.has(code);
+  const mayLackCommits = [...problems, ...postponed].some(isNotInHistory) && (await isShallowClone(generatedFolder));
+  if (!mayLackCommits) return { problems, postponed };
+
+  const fetchAdvice = way`This clone is shallow, so it lacks older commits. Run ${byHand('other', '`git fetch --unshallow`')}, and ${RUN_AGAIN}.`;
+  const withFetchAdvice = <P extends Problem>(problem: P): P =>
+    isNotInHistory(problem) ? { ...problem, ...fetchAdvice } : problem;
+  return { problems: problems.map(withFetchAdvice), postponed: postponed.map(withFetchAdvice) };
 }
 
 /**
@@ -113,9 +129,10 @@ export function checkPlanIsApproved(options: RunOptions, { waves }: Plan): Probl
   const { approval, desired } = options;
   if (approval === null) return null;
   if (hasChangedSinceApproval(options)) return outdatedApprovalProblem('generated/ has changed since the approval.');
+
   const steps = waves.flatMap(wave => wave.steps);
-  const more = unapprovedSteps(approval, desired.cluster, steps);
-  return more.length === 0 ? null : unapprovedStepsProblem(more, approval);
+  const unapproved = unapprovedSteps(approval, desired.cluster, steps);
+  return unapproved.length === 0 ? null : unapprovedStepsProblem(unapproved, approval);
 }
 
 export function checkPlanIsSafe(
@@ -132,19 +149,20 @@ export function checkPlanIsSafe(
 /**
  * Plans a deploy for a read-only command such as `status`, to show what is not deployed yet. Problems that would block
  * that deploy are reported as postponed changes, because they are not failures of the cluster.
- * @param known the problems that the report already has; their hosts are not reported again
+ * @param reportedProblems the problems that the report already has; their hosts are not reported again
  */
 export function planUndeployedChanges(
   desired: ClusterJson,
   world: World,
   request: RunRequest,
-  known: readonly Problem[],
+  reportedProblems: readonly Problem[],
 ): Pick<RunState, 'plan' | 'postponed'> {
   const plan = makePlan(desired, world, request);
-  const told = new Set(known.map(({ host }) => host));
-  const left: PostponedChange[] = [
+
+  const reportedHosts = new Set(reportedProblems.map(({ host }) => host));
+  const undeployed: PostponedChange[] = [
     ...plan.postponed,
-    ...omitSideEffectsOfUnreachableHosts(plan.problems, known),
-  ].filter(({ host }) => !told.has(host));
-  return { plan, postponed: left.map(({ broken: _, ...problem }) => problem) };
+    ...omitSideEffectsOfUnreachableHosts(plan.problems, reportedProblems),
+  ].filter(({ host }) => !reportedHosts.has(host));
+  return { plan, postponed: undeployed.map(({ broken: _, ...problem }) => problem) };
 }

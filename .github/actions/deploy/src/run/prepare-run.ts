@@ -82,24 +82,28 @@ export async function prepareRun(
   checkVerbInputs(input);
   const { desired: declared, warnings } = await readStateForVerb(input);
   const desired = withTimeouts(declared, input.timeoutOverrides);
+
   const { credentials } = input;
   // Parse the SSH key now: if it is invalid, the run fails once here instead of once for every machine.
   const { keys } = keyringOf(credentials);
+
   const cloneFolder = dirname(resolve(input.generatedFolder));
   const password = passwordOf(desired.cluster, input.starrocksPassword, env);
   const externalBackups =
     input.mode === 'restore' ? parseExternalBackupSource(input.restoreSource ?? '', desired.cluster, env) : null;
   const service_secrets = externalBackups === null ? readServiceSecrets(desired.cluster, input, env) : {};
+
   const databases = splitList(input.databaseNames ?? '');
   const counters = newSshCounters();
-  const files = [input.generatedFolder, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
+  const configPaths = [input.generatedFolder, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
     resolve(file),
   );
+
   return {
     mode: input.mode,
     desired,
     warnings,
-    provenance: await readProvenance(cloneFolder, env, files),
+    provenance: await readProvenance(cloneFolder, env, configPaths),
     generatedFolder: input.generatedFolder,
     cloneFolder,
     headOfMain: () => headOfMain(cloneFolder, env, input.githubToken),
@@ -124,7 +128,7 @@ export async function prepareRun(
     signal,
     secrets: [
       ...keys.flatMap(key => key.secrets),
-      ...[input.starrocksPassword, password, input.githubToken].flatMap(one => (one ? [one] : [])),
+      ...[input.starrocksPassword, password, input.githubToken].flatMap(secret => (secret ? [secret] : [])),
       ...secretValuesToMask(desired, env),
       ...Object.values(externalBackups?.secrets ?? {}),
     ],
@@ -162,17 +166,19 @@ async function readStateForVerb({
   generatedFolder,
 }: RunInput): ReturnType<typeof readDeclaredState> {
   if (!VERB_DESCRIPTIONS[mode].deploysFiles) return readDeclaredState(clusterFile, generatedFolder);
+
   const desired = await readDeployableState(generatedFolder);
   if (clusterFile !== null) await assertGeneratedIsFresh(clusterFile, generatedFolder);
   return { desired, warnings: [] };
 }
 
 /** Replaces limits of cluster.yaml with those of this run. @throws DeployError E_INPUT */
-function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): DesiredState {
-  const limits = splitList(readInputValue('limits', wanted, 'timeouts')).map(limit => {
+function withTimeouts({ cluster, ...rest }: DesiredState, overrides: string): DesiredState {
+  const limits = splitList(readInputValue('limits', overrides, 'timeouts')).map(limit => {
     const [name, seconds] = limit.split('=');
     return [name, Number(seconds)];
   });
+
   return { ...rest, cluster: { ...cluster, timeouts: { ...cluster.timeouts, ...Object.fromEntries(limits) } } };
 }
 
@@ -183,21 +189,25 @@ function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): Desir
 function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvironment): string | null {
   // Commands that send no SQL pass '', because they need no password.
   if (cluster.password_env === null || given === '') return null;
+
   const variable = variableInUse(cluster.password_env, cluster, env);
   const value = secretWithoutTrailingNewline(given ?? env[variable]);
-  if (value && !/[\r\n]/.test(value)) return value;
-  if (value) {
+  if (!value) {
+    throw new DeployError({
+      code: 'E_PASSWORD_MISSING',
+      message: `cluster.yaml reads the StarRocks password from ${variable}, but that variable is empty.`,
+      hint: `Set the environment variable ${variable}; in the workflow, give the Action the input starrocks-password from a secret.`,
+    });
+  }
+  if (/[\r\n]/.test(value)) {
     throw new DeployError({
       code: 'E_INPUT',
       message: `The StarRocks password in ${variable} has more than one line.`,
       hint: 'Give the password alone, on one line.',
     });
   }
-  throw new DeployError({
-    code: 'E_PASSWORD_MISSING',
-    message: `cluster.yaml reads the StarRocks password from ${variable}, but that variable is empty.`,
-    hint: `Set the environment variable ${variable}; in the workflow, give the Action the input starrocks-password from a secret.`,
-  });
+
+  return value;
 }
 
 function requestOf(
@@ -205,11 +215,17 @@ function requestOf(
   { cluster }: DesiredState,
 ): RunRequest {
   const { intent } = VERB_DESCRIPTIONS[mode];
+
   // A host to drop is no longer in cluster.yaml.
   if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
-  const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });
-  if (intent !== 'converge' && isProxyOrMonitoringService(service))
-    throw refuse(`${service} is not a node of the cluster, so ${mode} does not know it.`, 'Deploy: that starts it.');
+  if (intent !== 'converge' && isProxyOrMonitoringService(service)) {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `${service} is not a node of the cluster, so ${mode} does not know it.`,
+      hint: 'Deploy: that starts it.',
+    });
+  }
+
   return {
     hosts: hosts.length === 0 ? null : new Set(hosts),
     service: serviceOf(service, cluster),
@@ -222,9 +238,11 @@ function requestOf(
 
 function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
   if (wanted === '') return null;
-  const names = [...new Set(hosts.flatMap(allServicesOf).map(one => one.name))];
+
+  const names = [...new Set(hosts.flatMap(allServicesOf).map(service => service.name))];
   const service = names.find(name => name === wanted);
   if (service !== undefined) return service;
+
   throw new DeployError({
     code: 'E_UNKNOWN_SERVICE',
     message: `No host in cluster.yaml has a service named ${JSON.stringify(wanted)}.`,
@@ -237,15 +255,18 @@ export function requireReasonIfManualRun(
   { mode, reason, dryRun, encodedApproval }: RunInput,
   env: ProcessEnvironment,
 ): string | null {
-  const why = reason.trim();
-  if (why !== '') return why;
+  const givenReason = reason.trim();
+  if (givenReason !== '') return givenReason;
+
   // A normal deploy needs no reason, because its commit explains it. A deploy that somebody starts by hand in a
   // workflow, without an approved plan, is a repair and needs one.
-  const byHand =
+  const isManualDeploy =
     VERB_DESCRIPTIONS[mode].appliesWholeClusterYaml &&
     encodedApproval === '' &&
     env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
-  if (dryRun || !(byHand || VERB_DESCRIPTIONS[mode].needsReason)) return null;
+  const needsReason = isManualDeploy || VERB_DESCRIPTIONS[mode].needsReason;
+  if (dryRun || !needsReason) return null;
+
   throw new DeployError({
     code: 'E_NO_REASON',
     message: `${mode} changes the cluster by hand and needs a reason.`,

@@ -24,46 +24,51 @@ import { withOwnStopAsCause } from './unfinished-work.ts';
  * nothing has found errors.
  */
 export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
-  const hasTrouble =
-    options.mode === 'diagnose' ||
-    state.problems.length > 0 ||
-    state.findings.some(({ severity }) => severity === 'error');
-  if (hasTrouble && (await machines.connections.haveAllEnded()))
-    return void Object.assign(state, stateAfterLostNetwork(state));
+  const hasErrorFinding = () => state.findings.some(({ severity }) => severity === 'error');
+  const hasTrouble = options.mode === 'diagnose' || state.problems.length > 0 || hasErrorFinding();
+  if (hasTrouble && (await machines.connections.haveAllEnded())) {
+    Object.assign(state, stateAfterLostNetwork(state));
+    return;
+  }
+
   const hasFailed = state.problems.some(({ code }) => state.records.length > 0 || code === 'E_NOT_READY');
-  const isSick =
-    state.findings.some(({ severity }) => severity === 'error') && VERB_DESCRIPTIONS[options.mode].kind !== 'change';
-  if (options.mode !== 'diagnose' && !hasFailed && !isSick) return;
+  const isUnhealthy = hasErrorFinding() && VERB_DESCRIPTIONS[options.mode].kind !== 'change';
+  if (options.mode !== 'diagnose' && !hasFailed && !isUnhealthy) return;
+
   const { world } = state;
   const { cluster } = options.desired;
   if (world === null) return;
   const answers =
     state.earlyProbeAnswers ?? (await probeMachines(options, machines, probesForDiagnosis(cluster, world)));
-  const found = diagnoseCluster(cluster, world, answers, restartReasons(state)).map(one =>
-    withOwnStopAsCause(withHintOfLogin(one, machines), state),
+  const diagnoses = diagnoseCluster(cluster, world, answers, restartReasons(state)).map(diagnosis =>
+    withOwnStopAsCause(withHintOfLogin(diagnosis, machines), state),
   );
+
   // The reports of other modes have their own lists of undeployed changes and of failed health checks.
-  const isToldElsewhere = ({ code, check }: Diagnosis): boolean =>
+  const isReportedElsewhere = ({ code, check }: Diagnosis): boolean =>
     code === 'D_NOT_DEPLOYED' || state.findings.some(({ kind }) => kind === check);
-  state.diagnoses = options.mode === 'diagnose' ? found : found.filter(one => !isToldElsewhere(one));
+  state.diagnoses =
+    options.mode === 'diagnose' ? diagnoses : diagnoses.filter(diagnosis => !isReportedElsewhere(diagnosis));
   state.findings = addDiagnosesToFindings(state.findings, state.diagnoses);
   if (options.mode !== 'diagnose') return;
+
   // Clear the problems, because the diagnoses already name the machines that were not reached.
   state.problems = [];
   state.explicitOutcome = state.diagnoses.length > 0 ? 'differs' : 'converged';
-  const v = readOnlyView(cluster, world);
-  const exited = recentlyExitedNodes(v, state.started).filter(
-    ({ key }) => !found.some(({ node, code }) => node === key && code === 'D_CRASHES'),
+
+  const view = readOnlyView(cluster, world);
+  const exitedNodes = recentlyExitedNodes(view, state.started).filter(
+    ({ key }) => !diagnoses.some(({ node, code }) => node === key && code === 'D_CRASHES'),
   );
-  const lastLines = await probeMachines(options, machines, probesForExits(exited));
-  updateRunState(state, { notes: exited.map(node => describeExit(v, node, lastLines)) });
+  const lastLines = await probeMachines(options, machines, probesForExits(exitedNodes));
+  updateRunState(state, { notes: exitedNodes.map(node => describeExit(view, node, lastLines)) });
 }
 
 /** These codes stand for several causes each. The error of the login has seen which one it is. */
-function withHintOfLogin(found: Diagnosis, machines: ClusterMachines): Diagnosis {
-  if (!['D_LOGIN', 'D_SUDO', 'D_BASTION'].includes(found.code)) return found;
-  const problem = machines.unreached.get(found.node)?.problem;
-  return problem === undefined ? found : { ...found, seen: problem.message, todo: problem.hint };
+function withHintOfLogin(diagnosis: Diagnosis, machines: ClusterMachines): Diagnosis {
+  if (!['D_LOGIN', 'D_SUDO', 'D_BASTION'].includes(diagnosis.code)) return diagnosis;
+  const problem = machines.unreached.get(diagnosis.node)?.problem;
+  return problem === undefined ? diagnosis : { ...diagnosis, seen: problem.message, todo: problem.hint };
 }
 
 /**
@@ -76,29 +81,29 @@ export async function probeForDiagnosisEarly(
   world: World,
 ): Promise<ReadonlyMap<string, ProbeAnswer> | null> {
   const { cluster } = options.desired;
-  if (VERB_DESCRIPTIONS[options.mode].kind !== 'observe' || unhealthyNodes(readOnlyView(cluster, world)).length === 0)
-    return null;
+  if (VERB_DESCRIPTIONS[options.mode].kind !== 'observe') return null;
+  if (unhealthyNodes(readOnlyView(cluster, world)).length === 0) return null;
+
   return probeMachines(options, machines, probesForDiagnosis(cluster, world));
 }
 
 /** Returns why this run has restarted nodes, by node key. */
-const restartReasons = ({ records }: RunState): ReadonlyMap<string, string> =>
-  new Map(
-    records.flatMap(({ step, outcome }) =>
-      outcome !== 'not-begun' && RESTART_ACTIONS.has(step.action) && step.host !== null && step.service !== null
-        ? [[nodeKey(step.host, step.service), step.reason] as const]
-        : [],
-    ),
-  );
+function restartReasons({ records }: RunState): ReadonlyMap<string, string> {
+  const reasonsByNode = new Map<string, string>();
+  for (const { step, outcome } of records) {
+    const isBegunRestart = outcome !== 'not-begun' && RESTART_ACTIONS.has(step.action);
+    if (isBegunRestart && step.host !== null && step.service !== null)
+      reasonsByNode.set(nodeKey(step.host, step.service), step.reason);
+  }
+  return reasonsByNode;
+}
 
 export async function collectLogs(options: RunOptions, machines: ClusterMachines): Promise<FetchedLog[]> {
   const { service } = options.request;
-  const chosen = requestedHosts(options).filter(({ maintenance }) => !maintenance);
-  const answers = await probeMachines(
-    options,
-    machines,
-    new Map(chosen.map(host => [host.address, probesForServiceLogs(host, service)])),
-  );
+  const hosts = requestedHosts(options).filter(({ maintenance }) => !maintenance);
+  const questionsByAddress = new Map(hosts.map(host => [host.address, probesForServiceLogs(host, service)]));
+  const answers = await probeMachines(options, machines, questionsByAddress);
+
   return [...answers].flatMap(([address, { logs }]) =>
     logs.map(({ name, text }) => ({ name: `${address}/${name}`, text })),
   );
@@ -118,14 +123,16 @@ export async function preflight(
   const { cluster } = options.desired;
   const wanted = probesForPreflightChecks(cluster, world, waves);
   if (wanted.size === 0) return { problems: [], notes: [] };
+
   const touched = new Set(waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
-  const asked = cluster.hosts.filter(({ address }) => wanted.has(address) && touched.has(address));
+  const hostsToOpen = cluster.hosts.filter(({ address }) => wanted.has(address) && touched.has(address));
   // While the machines are probed, also open the shell sessions that the deploy needs later. That changes nothing on
   // the machines, and saves a round trip.
   const [answers] = await Promise.all([
     probeMachines(options, machines, wanted),
-    ...asked.map(host => nullOnDeployError(machines.open(host))),
+    ...hostsToOpen.map(host => nullOnDeployError(machines.open(host))),
   ]);
+
   const { problems, warnings: notes } = evaluatePreflight(options.desired, world, answers);
   return { problems, notes };
 }
@@ -143,7 +150,8 @@ export async function preflightWarnings(
   const wanted = [...probesForPreflightChecks(options.desired.cluster, world, waves)].map(
     ([address, questions]) => [address, questions.filter(({ kind }) => kind === 'machine')] as const,
   );
-  return evaluatePreflight(options.desired, world, await probeMachines(options, machines, new Map(wanted))).warnings;
+  const answers = await probeMachines(options, machines, new Map(wanted));
+  return evaluatePreflight(options.desired, world, answers).warnings;
 }
 
 /**
@@ -155,15 +163,16 @@ async function probeMachines(
   machines: ClusterMachines,
   wanted: ReadonlyMap<string, readonly ProbeQuestion[]>,
 ): Promise<Map<string, ProbeAnswer>> {
-  const asked = desired.cluster.hosts.flatMap((host): [CompiledHost, readonly ProbeQuestion[]][] => {
-    const all = wanted.get(host.address) ?? [];
-    return all.length === 0 ? [] : [[host, all]];
-  });
-  const ask = async ([host, all]: (typeof asked)[number]) => {
-    const { stdout } = await machines.connections.exec(host, probeCommand(all));
-    return [[host.address, parseProbeAnswer(all, stdout, secrets)] as const];
+  const requests = desired.cluster.hosts
+    .map(host => ({ host, questions: wanted.get(host.address) ?? [] }))
+    .filter(({ questions }) => questions.length > 0);
+  const probe = async (host: CompiledHost, questions: readonly ProbeQuestion[]) => {
+    const { stdout } = await machines.connections.exec(host, probeCommand(questions));
+    return [host.address, parseProbeAnswer(questions, stdout, secrets)] as const;
   };
-  return new Map((await Promise.all(asked.map(one => nullOnDeployError(ask(one))))).flatMap(answer => answer ?? []));
+
+  const answers = await Promise.all(requests.map(({ host, questions }) => nullOnDeployError(probe(host, questions))));
+  return new Map(answers.filter(answer => answer !== null));
 }
 
 /** Replaces the generic hint of a dead or silent node with its diagnosed cause and fix. */
@@ -171,9 +180,9 @@ export const addDiagnosesToFindings = (
   findings: readonly Deviation[],
   diagnoses: readonly Diagnosis[],
 ): readonly Deviation[] =>
-  findings.map(one => {
-    const [host] = one.node?.split('/') ?? [];
-    const found = diagnoses.find(({ node }) => node === one.node || node === host);
-    if (found === undefined || (one.kind !== 'dead' && one.kind !== 'silent')) return one;
-    return { ...one, hint: `${causeText(found)} ${found.todo}` };
+  findings.map(finding => {
+    const [host] = finding.node?.split('/') ?? [];
+    const diagnosis = diagnoses.find(({ node }) => node === finding.node || node === host);
+    if (diagnosis === undefined || (finding.kind !== 'dead' && finding.kind !== 'silent')) return finding;
+    return { ...finding, hint: `${causeText(diagnosis)} ${diagnosis.todo}` };
   });

@@ -36,22 +36,28 @@ export class RecoveryObserver {
     this.#cluster = cluster;
   }
 
-  async observe(v: ClusterView): Promise<RecoveryFacts> {
-    if (canCompareVersions(v)) return { gap: await this.#gap(v) };
-    const survivor = recoveringFrontend(v);
-    if (v.rows !== null || (survivor !== undefined && isRunningOrRestarting(survivor))) return {};
-    const copies = frontendsWithMetadata(v);
-    const choices = survivor === undefined && copies.length > 1 ? copies : [];
-    const [roles_by_host, outsiders, ends] = await Promise.all([
-      this.#roles(v, possibleQuorumWitnesses(v)),
-      Promise.all(copies.map(node => this.#outsiders(v, node))),
-      Promise.all(choices.map(async node => [node.host.address, await this.#journalEnd(v, node)] as const)),
+  async observe(view: ClusterView): Promise<RecoveryFacts> {
+    if (canCompareVersions(view)) return { gap: await this.#readMetadataGap(view) };
+
+    const survivor = recoveringFrontend(view);
+    const isSurvivorRunning = survivor !== undefined && isRunningOrRestarting(survivor);
+    if (view.rows !== null || isSurvivorRunning) return {};
+
+    const feWithMetadata = frontendsWithMetadata(view);
+    const candidates = survivor === undefined && feWithMetadata.length > 1 ? feWithMetadata : [];
+    const [roles_by_host, outsiders, journalEnds] = await Promise.all([
+      this.#readRoles(view, possibleQuorumWitnesses(view)),
+      Promise.all(feWithMetadata.map(node => this.#findOutsiders(view, node))),
+      Promise.all(candidates.map(async node => [node.host.address, await this.#readJournalEnd(view, node)] as const)),
     ]);
-    return { roles_by_host, outsiders: outsiders.flat(), journal_ends_by_host: Object.fromEntries(ends) };
+    return { roles_by_host, outsiders: outsiders.flat(), journal_ends_by_host: Object.fromEntries(journalEnds) };
   }
 
   /** An FE whose machine SSH does not reach is asked from another machine: it may run all the same. */
-  async #roles({ desired }: ClusterView, addresses: readonly string[]): Promise<Record<string, FrontendRow['role']>> {
+  async #readRoles(
+    { desired }: ClusterView,
+    addresses: readonly string[],
+  ): Promise<Record<string, FrontendRow['role']>> {
     const options = { http_port: desired.fe_ports.http_port, timeoutMs: LOST_MACHINE_LIMIT_MS };
     const roles = await Promise.all(
       addresses.map(async address => {
@@ -64,43 +70,51 @@ export class RecoveryObserver {
   }
 
   /** Asks from the machine of this FE, because only its network decides which nodes the FE would reach. */
-  async #outsiders(v: ClusterView, node: FeNode): Promise<Outsider[]> {
-    const endpoints = endpointsOutsideRun(v);
+  async #findOutsiders(view: ClusterView, node: FeNode): Promise<Outsider[]> {
+    const endpoints = endpointsOutsideRun(view);
     if (endpoints.length === 0) return [];
-    const token = await this.#read(v, node, clusterTokenCommand(node), parseClusterToken);
+
+    const token = await this.#readFromNode(view, node, clusterTokenCommand(node), parseClusterToken);
     const question = { token: token.known ? token.value : null, timeoutMs: LOST_MACHINE_LIMIT_MS };
     return findOutsiders(this.#connections.wayTo(node.host.address), endpoints, question);
   }
 
-  async #journalEnd(v: ClusterView, node: FeNode): Promise<KnownOrUnknown<number>> {
+  async #readJournalEnd(view: ClusterView, node: FeNode): Promise<KnownOrUnknown<number>> {
     // Without a leader, no journal grows.
-    const earlier = v.world.recovery?.journal_ends_by_host?.[node.host.address];
-    return earlier?.known === true ? earlier : this.#read(v, node, journalEndCommand(node), parseJournalEnd);
+    const earlierEnd = view.world.recovery?.journal_ends_by_host?.[node.host.address];
+    return earlierEnd?.known === true
+      ? earlierEnd
+      : this.#readFromNode(view, node, journalEndCommand(node), parseJournalEnd);
   }
 
-  async #gap(v: ClusterView): Promise<KnownOrUnknown<MetadataGap>> {
-    const backends = backendsWithComparison(v, 'compare').filter(node => !isComputeNode(node));
-    const lists = await Promise.all(
-      backends.map(node => this.#read(v, node, storedTabletsCommand(node), parseStoredTablets)),
+  async #readMetadataGap(view: ClusterView): Promise<KnownOrUnknown<MetadataGap>> {
+    const backends = backendsWithComparison(view, 'compare').filter(node => !isComputeNode(node));
+
+    const tabletLists = await Promise.all(
+      backends.map(node => this.#readFromNode(view, node, storedTabletsCommand(node), parseStoredTablets)),
     );
-    const unread = lists.find(list => !list.known);
-    if (unread?.known === false) return unread;
-    const reporting = v.rows?.backends.filter(row => hasReportedTablets(row) && !rowsToAbandon(v).includes(row));
-    return this.#cluster.replicas.metadataGap(v.rows?.leader ?? null, {
-      reportingBackendIds: new Set(reporting?.map(({ id }) => id)),
-      storedTabletIds: new Set(lists.flatMap(list => (list.known ? list.value : []))),
+    const unreadList = tabletLists.find(list => !list.known);
+    if (unreadList?.known === false) return unreadList;
+
+    const reportingRows = view.rows?.backends.filter(
+      row => hasReportedTablets(row) && !rowsToAbandon(view).includes(row),
+    );
+    return this.#cluster.replicas.metadataGap(view.rows?.leader ?? null, {
+      reportingBackendIds: new Set(reportingRows?.map(({ id }) => id)),
+      storedTabletIds: new Set(tabletLists.flatMap(list => (list.known ? list.value : []))),
     });
   }
 
   /** Such a command reads as much as its node does at a start, so it gets the same time. */
-  async #read<T>(
+  async #readFromNode<T>(
     { desired }: ClusterView,
     { host, service }: ClusterNode,
     command: string,
     parse: (result: ExecResult) => KnownOrUnknown<T>,
   ): Promise<KnownOrUnknown<T>> {
     try {
-      return parse(await this.#connections.exec(host, command, desired.timeouts[`${service.kind}_ready`] * 1000));
+      const limitMs = desired.timeouts[`${service.kind}_ready`] * 1000;
+      return parse(await this.#connections.exec(host, command, limitMs));
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
       return unknownWithReason(errorMessageWithoutPeriod(error));

@@ -109,9 +109,9 @@ export const newRunState = (): RunState => ({
 /** Merges new results into the state. Problems, notes and records are appended; other fields are replaced. */
 export function updateRunState(
   state: RunState,
-  { problems = [], notes = [], records = [], ...news }: Partial<RunState>,
+  { problems = [], notes = [], records = [], ...replaced }: Partial<RunState>,
 ): void {
-  Object.assign(state, news);
+  Object.assign(state, replaced);
   state.problems = [...state.problems, ...problems];
   state.notes = [...state.notes, ...notes];
   state.records = [...state.records, ...records];

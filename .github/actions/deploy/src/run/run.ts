@@ -85,18 +85,21 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
   const clients: SimulatedClients = {};
   const state = newRunState();
   const report = () => redactData(buildRunReport(options, machines, state), options.secrets);
-  const fails = (problem: Problem) => updateRunState(state, { problems: [problem] });
+  const addProblem = (problem: Problem) => updateRunState(state, { problems: [problem] });
+
   try {
     await awaitWithCancellationDeadline(
       options.signal,
       carryOut({ options, machines, clients, state, report, checkBackups }),
       CANCELLED_DURING_WAIT_PROBLEM,
-      fails,
+      addProblem,
     );
+
     Object.assign(state, await withAdviceForShallowClone(options, state));
     Object.assign(state, withUnfinishedWork(options, state, machines.lockedHosts));
     updateRunState(state, await stopSimulatedClients(options, clients, state.problems.length > 0));
-    if (!options.signal.aborted) await catchDeployError(diagnoseRun(options, machines, state), fails);
+    if (!options.signal.aborted) await catchDeployError(diagnoseRun(options, machines, state), addProblem);
+
     const record = await recordRun(options, machines, state, report);
     return { ...report(), ...record };
   } finally {
@@ -106,16 +109,18 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
 }
 
 /** The work of one kind of verb, which begins with the first observation of the cluster. */
-type Story = (run: Run, observed: World) => Promise<void>;
+type VerbHandler = (run: Run, observed: World) => Promise<void>;
 
 async function carryOut(run: Run): Promise<void> {
-  await storyOf(run.options)(run, await observe(run));
+  const handleVerb = handlerOfVerb(run.options);
+  await handleVerb(run, await observe(run));
 }
 
-function storyOf({ mode, dryRun }: RunOptions): Story {
+function handlerOfVerb({ mode, dryRun }: RunOptions): VerbHandler {
   if (mode === 'logs') return showLogs;
   if (mode === 'unlock') return unlock;
   if (mode === 'diagnose') return diagnose;
+
   const { kind, watchesDrift } = VERB_DESCRIPTIONS[mode];
   if (kind === 'observe') return showStatus;
   if (watchesDrift) return findDrift;
@@ -140,17 +145,24 @@ async function showStatus(run: Run, observed: World): Promise<void> {
   const { options, state } = run;
   const { cluster } = options.desired;
   const world = await askRunningNodes(run, observed);
+
   updateRunState(state, { problems: otherClusterProblems(cluster, world) });
   if (!isLocked(world)) updateRunState(state, planUndeployedChanges(cluster, world, options.request, state.problems));
   updateRunState(state, { secrets: await compareSecrets(options, run.machines, world, { waves: [] }) });
+
   await verifyClusterAndBackups(run, state.plan?.waves.flatMap(wave => wave.steps) ?? []);
 }
 
 async function findDrift(run: Run, observed: World): Promise<void> {
   // Another run is changing the cluster, so differences are no drift.
-  if (isLocked(observed)) return void Object.assign(run.state, { explicitOutcome: 'locked', problems: [] });
+  if (isLocked(observed)) {
+    Object.assign(run.state, { explicitOutcome: 'locked', problems: [] });
+    return;
+  }
+
   const { world, plan } = await makePlan(run, observed);
   reportRefusals(run, plan);
+
   if (run.options.dryRun) warnOfHealth(run, world);
   else await verifyClusterAndBackups(run, []);
 }
@@ -159,8 +171,10 @@ async function preview(run: Run, observed: World): Promise<void> {
   const { options, machines, state } = run;
   const { world, plan } = await makePlan(run, observed);
   reportRefusals(run, plan);
+
   if (plan.problems.length === 0)
     updateRunState(state, { notes: await preflightWarnings(options, machines, world, plan) });
+
   if (isOutcomeUpToCluster(options.mode, world, plan)) verifySelectedServices(run);
   else warnOfHealth(run, world);
 }
@@ -168,52 +182,67 @@ async function preview(run: Run, observed: World): Promise<void> {
 async function change(run: Run, observed: World): Promise<void> {
   const { options, machines, state } = run;
   const { world, plan } = await makePlan(run, observed);
+
   const hasWork = plan.waves.length > 0 || plan.waitsForDrain || plan.waitsForRecovery;
   const isRefused = plan.problems.length + plan.postponed.length > 0;
   // If main has a newer commit than the approved one, stop without an error: the run for that commit takes over.
-  if ((hasWork || isRefused) && isSupersededByNewerCommit(options))
-    return updateRunState(state, { explicitOutcome: 'superseded' });
+  if ((hasWork || isRefused) && isSupersededByNewerCommit(options)) {
+    updateRunState(state, { explicitOutcome: 'superseded' });
+    return;
+  }
+
   reportRefusals(run, plan);
   if (plan.problems.length > 0) return;
+
   if (hasWork) {
     updateRunState(state, { problems: await lockAndApply(run, world, plan) });
+
     // A leader that this run has started may list members that cluster.yaml no longer has.
-    if (
+    const mustPlanAgain =
       mayGoOnWithLeavingHosts(options.request, state.problems) &&
       !hasLeader(world) &&
-      (await hasDiscoveredMoreHostsToRemove(options, state.world))
-    ) {
+      (await hasDiscoveredMoreHostsToRemove(options, state.world));
+    if (mustPlanAgain) {
       await machines.releaseAll();
       state.problems = [];
       await carryOut(run);
-      return reportLoads(run);
+      reportLoads(run);
+      return;
     }
-  } else if (resumesLoads(options.request.intent)) run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
+  } else if (resumesLoads(options.request.intent)) {
+    run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
+  }
+
   reportLoads(run);
+
   const hasFailed = (hasWork && state.problems.length > 0) || failuresAmongPostponedChanges(state.postponed).length > 0;
   const wasRefused = state.plan?.problems.length !== 0 || (hasFailed && state.records.length === 0);
   if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification) verifySelectedServices(run);
 }
 
-/** Connects to the machines, and reads what every story needs. */
+/** Connects to the machines, and reads what every verb needs. */
 async function observe({ options, machines, state }: Run): Promise<World> {
   const { desired, request, onProgress } = options;
   onProgress({ host: null, service: null, activity: 'observing' });
-  const seen = await machines.connect(await findRemovedGlobalVariables(options.generatedFolder, desired.cluster));
+  const connected = await machines.connect(await findRemovedGlobalVariables(options.generatedFolder, desired.cluster));
+
   const unreached = new Map(
     [...machines.unreached].filter(([address]) => request.recovery?.lost.has(address) !== true),
   );
   const problems = unreachedMachineProblems(unreached, request.hosts);
   updateRunState(state, {
-    problems: problems.map(one => withAdviceForGoneMachine(one, readOnlyView(desired.cluster, seen))),
+    problems: problems.map(problem => withAdviceForGoneMachine(problem, readOnlyView(desired.cluster, connected))),
   });
-  const { world, ...news } = await gatherFactsForPlanner(options, machines, {
-    ...seen,
+
+  const { world, ...otherFacts } = await gatherFactsForPlanner(options, machines, {
+    ...connected,
     ...(state.world?.loads && { loads: state.world.loads }),
   });
-  updateRunState(state, { worldBefore: world, world, ...news });
+  updateRunState(state, { worldBefore: world, world, ...otherFacts });
+
   // A run that changes something has shown its plan before.
-  if (VERB_DESCRIPTIONS[options.mode].kind !== 'change' || options.dryRun)
+  const changesNothing = VERB_DESCRIPTIONS[options.mode].kind !== 'change' || options.dryRun;
+  if (changesNothing)
     updateRunState(state, { notes: await stoppedNodeWarnings(requestedHosts(options), machines, world) });
   return world;
 }
@@ -233,15 +262,15 @@ async function makePlan(run: Run, observed: World): Promise<{ readonly world: Wo
   const { options, machines, state } = run;
   let world = compareConfWhenAdopting(options, await askRunningNodes(run, observed));
   let plan = await checkLastDeployAndPlan(options, world);
+
   // Only a plan that stops nodes pays for the listing of pipes and materialized views.
   if (plan.waves.some(({ steps }) => steps.some(mayHaltLoads))) {
-    const known = listedLoads(world).length;
-    world = await machines.withLoads(
-      world,
-      LOAD_KINDS.filter(kind => world.loads?.jobs_by_kind[kind] === undefined),
-    );
-    if (listedLoads(world).length > known) plan = await checkLastDeployAndPlan(options, world);
+    const loadCountBefore = listedLoads(world).length;
+    const unlistedKinds = LOAD_KINDS.filter(kind => world.loads?.jobs_by_kind[kind] === undefined);
+    world = await machines.withLoads(world, unlistedKinds);
+    if (listedLoads(world).length > loadCountBefore) plan = await checkLastDeployAndPlan(options, world);
   }
+
   updateRunState(state, { worldBefore: world, world, plan, notes: await undoneDeployWarnings(options, world, plan) });
   updateRunState(state, { secrets: await compareSecrets(options, machines, world, plan) });
   return { world, plan };
@@ -252,7 +281,7 @@ const reportRefusals = ({ state }: Run, { postponed, problems }: Plan): void =>
 
 /** No health check fails a plan with steps: they may be the cure, and a failed plan would hold back their deploy. */
 const warnOfHealth = ({ options, state }: Run, world: World): void =>
-  updateRunState(state, { findings: healthOf(options, world).map(one => ({ ...one, severity: 'warning' })) });
+  updateRunState(state, { findings: healthOf(options, world).map(finding => ({ ...finding, severity: 'warning' })) });
 
 /**
  * Whether a preview must verify the cluster, because the run would succeed only if the cluster is well by itself: it
@@ -261,6 +290,7 @@ const warnOfHealth = ({ options, state }: Run, world: World): void =>
 function isOutcomeUpToCluster(mode: Verb, world: World, { problems, waves }: Plan): boolean {
   const { skipsClusterVerification, isPreview } = VERB_DESCRIPTIONS[mode];
   if (problems.length > 0 || skipsClusterVerification === true) return false;
+
   const changes = waves.filter(({ steps }) => steps.some(({ action }) => action !== 'prepare'));
   const awaitsLeader = !world.cluster.known && changes.every(({ worldBefore }) => worldBefore.cluster.known);
   return waves.length === 0 || (isPreview === true && awaitsLeader);
@@ -270,64 +300,75 @@ function isOutcomeUpToCluster(mode: Verb, world: World, { problems, waves }: Pla
  * Checks that the plan is approved and safe, locks the machines, and applies the plan. Returns the problems that kept
  * it from starting, or the loss of its locks.
  */
-async function lockAndApply(run: Run, before: World, first: Plan): Promise<readonly Problem[]> {
+async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<readonly Problem[]> {
   const { options, machines, clients, state, report } = run;
-  const refusal = checkPlanIsApproved(options, first) ?? checkPlanIsSafe(options, before, first);
+  const refusal = checkPlanIsApproved(options, firstPlan) ?? checkPlanIsSafe(options, before, firstPlan);
   if (refusal !== null) return [refusal];
-  const { problems, notes } = await preflight(options, machines, before, first);
+
+  const { problems, notes } = await preflight(options, machines, before, firstPlan);
   updateRunState(state, { notes });
   if (problems.length > 0) return problems;
+
   // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
-  const world = compareConfWhenAdopting(options, await lockAndObserve(options, machines, before, first));
+  const world = compareConfWhenAdopting(options, await lockAndObserve(options, machines, before, firstPlan));
   updateRunState(state, { worldBefore: world, world });
   const plan = await checkLastDeployAndPlan(options, world);
   updateRunState(state, { plan, postponed: plan.postponed });
   if (plan.problems.length > 0) return plan.problems;
-  const danger = plan.digest === first.digest ? null : checkPlanIsSafe(options, world, plan);
+
+  const danger = plan.digest === firstPlan.digest ? null : checkPlanIsSafe(options, world, plan);
   if (danger !== null) return [danger];
+
   const secrets = await compareSecrets(options, machines, world, plan);
   updateRunState(state, { secrets });
   const unapproved = checkSecretsAreApproved(options, secrets);
   if (unapproved !== null) return [unapproved];
+
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
-  const { isDone, ...done } = await applyPlan(options, machines, clients, world, plan);
-  updateRunState(state, done);
-  const lost = options.signal.aborted ? null : await machines.lostLocksError();
+  const { isDone, ...result } = await applyPlan(options, machines, clients, world, plan);
+  updateRunState(state, result);
+
+  const lostLocks = options.signal.aborted ? null : await machines.lostLocksError();
   const { intent } = options.request;
-  const isCutOff = options.signal.aborted || lost !== null;
+  const isCutOff = options.signal.aborted || lostLocks !== null;
   run.loadsToReport = {
     before: run.loadsToReport?.before ?? world,
     reporter: isCutOff ? reportOpenLoads : loadReporterOf(intent),
   };
-  if (isCutOff)
-    return lost === null || done.problems.some(({ code }) => code === lost.problem.code) ? [] : [lost.problem];
-  if (done.problems.length > 0)
-    updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, done.world, 'rebalance'));
+  if (isCutOff) {
+    if (lostLocks === null) return [];
+    const isReported = result.problems.some(({ code }) => code === lostLocks.problem.code);
+    return isReported ? [] : [lostLocks.problem];
+  }
+
+  if (result.problems.length > 0)
+    updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, result.world, 'rebalance'));
   if (!isDone && resumesLoads(intent))
-    updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, state.world ?? done.world, 'loads'));
-  if (done.problems.length === 0 && intent === 'converge')
-    updateRunState(state, {
-      world: await addFactsOfWorkLeft(options, machines, { before: world, after: state.world ?? done.world }),
-    });
+    updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, state.world ?? result.world, 'loads'));
+  if (result.problems.length === 0 && intent === 'converge') {
+    const after = state.world ?? result.world;
+    updateRunState(state, { world: await addFactsOfWorkLeft(options, machines, { before: world, after }) });
+  }
   return [];
 }
 
 /** Names the loads that a run leaves halted. The health check names those that have stopped otherwise. */
 function reportLoads(run: Run): void {
   if (run.loadsToReport === undefined) return;
-  const [{ options, state }, { before, reporter }] = [run, run.loadsToReport];
+  const { options, state } = run;
+  const { before, reporter } = run.loadsToReport;
   delete run.loadsToReport;
+
   const after = state.world ?? before;
   const steps = state.records.flatMap(({ step, outcome }) => (outcome === 'not-begun' ? [] : step));
-  const { names, ...told } = reporter({ desired: options.desired.cluster, before, after, steps });
-  const stopped = ['stop', 'recover'].includes(options.request.intent) ? NOT_READ : (after.stopped_loads ?? NOT_READ);
-  const world = { ...after, stopped_loads: mapKnown(stopped, all => all.filter(({ name }) => !names.includes(name))) };
+  const { names: reportedNames, ...loadReport } = reporter({ desired: options.desired.cluster, before, after, steps });
+
+  const leavesNodesStopped = ['stop', 'recover'].includes(options.request.intent);
+  const stoppedLoads = leavesNodesStopped ? NOT_READ : (after.stopped_loads ?? NOT_READ);
+  const unreportedLoads = mapKnown(stoppedLoads, loads => loads.filter(({ name }) => !reportedNames.includes(name)));
+  const world = { ...after, stopped_loads: unreportedLoads };
   const findings = healthOf(options, world).filter(({ kind }) => kind === STOPPED_LOAD.name);
-  updateRunState(state, {
-    ...told,
-    world,
-    findings,
-  });
+  updateRunState(state, { ...loadReport, world, findings });
 }
 
 const healthOf = ({ desired }: RunOptions, world: World): Deviation[] =>
@@ -340,15 +381,16 @@ const isLocked = (world: World): boolean =>
 
 /** @param undeployed the steps that a deploy would take; the differences that they would remove are only warnings */
 async function verifyClusterAndBackups(run: Run, undeployed: readonly Step[]): Promise<void> {
-  const found = deviationsOf(run, undeployed);
-  const { findings, ...news } = await run.checkBackups(run.options, run.machines);
-  updateRunState(run.state, { ...news, findings: [...found, ...findings] });
+  const deviations = deviationsOf(run, undeployed);
+  const { findings, ...otherFacts } = await run.checkBackups(run.options, run.machines);
+  updateRunState(run.state, { ...otherFacts, findings: [...deviations, ...findings] });
 }
 
 /** Fails only for the services that `--hosts` and `--service` have selected. */
 function verifySelectedServices(run: Run): void {
   const { options, state } = run;
   if (state.world === null) return;
+
   const scope = { desired: options.desired.cluster, world: state.world, request: options.request };
   updateRunState(state, { findings: demoteDeviationsOfServicesLeftOut(deviationsOf(run, []), scope) });
 }
@@ -356,12 +398,14 @@ function verifySelectedServices(run: Run): void {
 function deviationsOf({ options, state }: Run, undeployed: readonly Step[]): readonly Deviation[] {
   const { worldBefore, world, records, postponed, problems } = state;
   if (worldBefore === null || world === null) return [];
+
   // The verification expects every node that no step has touched to be unchanged.
-  const touched = records.flatMap(({ step: { host, service } }) =>
+  const touchedNodes = records.flatMap(({ step: { host, service } }) =>
     host === null || service === null ? [] : [nodeKey(host, service)],
   );
-  const all = verifyCluster(options.desired.cluster, worldBefore, world, new Set(touched));
-  const found = demoteExpectedDeviationsToWarnings(all, [...postponed, ...undeployed]);
+
+  const allDeviations = verifyCluster(options.desired.cluster, worldBefore, world, new Set(touchedNodes));
+  const deviations = demoteExpectedDeviationsToWarnings(allDeviations, [...postponed, ...undeployed]);
   // If the leader cannot be asked, the run's problems say so already.
-  return problems.length === 0 ? found : found.filter(({ kind }) => kind !== 'unknown');
+  return problems.length === 0 ? deviations : deviations.filter(({ kind }) => kind !== 'unknown');
 }

@@ -28,22 +28,24 @@ export async function compareSecrets(
   const steps = waves.flatMap(wave => wave.steps);
   if (steps.length > 0) await readNodeSecrets(options.desired.cluster, machines, world);
 
-  const starting = steps
+  const startingNodes = steps
     .flatMap(step => step.operations)
     .flatMap(operation =>
       operation.kind === 'activate' || operation.kind === 'restart' ? nodeKey(operation.host, operation.service) : [],
     );
   const ofBucket = compareBucketKeys(options, world);
   return {
-    ofNodes: machines.nodeSecrets.changesAtStartOf(new Set(starting)),
+    ofNodes: machines.nodeSecrets.changesAtStartOf(new Set(startingNodes)),
     ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [] },
   };
 }
 
 async function readNodeSecrets({ hosts }: ClusterJson, machines: ClusterMachines, world: World): Promise<void> {
-  const asked = hosts.filter(host => declaredSecretsOf(host).length > 0 && world.hosts[host.address]?.known === true);
+  const hostsWithSecrets = hosts.filter(
+    host => declaredSecretsOf(host).length > 0 && world.hosts[host.address]?.known === true,
+  );
   await Promise.all(
-    asked.map(host => {
+    hostsWithSecrets.map(host => {
       const reading = readSecretsFiles(machines.connections, host).then(files => machines.nodeSecrets.addFiles(files));
       return machines.lockedHosts.has(host.address) ? reading : nullOnDeployError(reading);
     }),
@@ -54,6 +56,7 @@ function compareBucketKeys({ desired, service_secrets = {} }: RunOptions, { clus
   const variables = bucketKeyVariables(desired.cluster);
   const volume = cluster.known ? cluster.value.volume : undefined;
   const isCompared = volume !== undefined && variables.every(name => name in service_secrets);
+
   return {
     changed: volume?.keys_of_run === 'new' ? variables : [],
     outdated: volume?.keys_of_run === 'outdated' ? variables : [],
@@ -92,10 +95,10 @@ export function checkSecretsAreApproved(
   { approval }: Pick<RunOptions, 'approval'>,
   { ofBucket, ofNodes }: RunSecrets,
 ): Problem | null {
-  const unapproved = [...ofBucket.changed, ...ofNodes.changed].filter(
-    name => approval?.secrets?.includes(name) !== true,
-  );
-  return approval === null || unapproved.length === 0
-    ? null
-    : outdatedApprovalProblem(`The approved plan did not change the secret in ${joinWithAnd(unapproved)}.`);
+  if (approval === null) return null;
+
+  const changed = [...ofBucket.changed, ...ofNodes.changed];
+  const unapproved = changed.filter(name => approval.secrets?.includes(name) !== true);
+  if (unapproved.length === 0) return null;
+  return outdatedApprovalProblem(`The approved plan did not change the secret in ${joinWithAnd(unapproved)}.`);
 }

@@ -62,6 +62,7 @@ export function startSimulatedClients(
   const leader = world.cluster.known ? world.cluster.value.leader : null;
   if (leader === null || ['stop', 'recover'].includes(options.request.intent))
     return { fleet: machines, prepareBeforeSteps: async () => false };
+
   const access = {
     frontends: machines.liveCluster.frontends(),
     query_port: cluster.fe_ports.query_port,
@@ -73,26 +74,30 @@ export function startSimulatedClients(
     proxies: machines.liveCluster.probes.proxies(world.hosts),
   });
   clients.probes = probes;
-  let isBegun = false;
+
+  let isPrepared = false;
   const prepareBeforeSteps = async (steps: readonly Step[]): Promise<boolean> => {
-    if (isBegun || stoppedNodes(steps.flatMap(step => step.operations)).size === 0) return false;
-    isBegun = true;
+    if (isPrepared || stoppedNodes(steps.flatMap(step => step.operations)).size === 0) return false;
+    isPrepared = true;
+
     if (options.checkWrites !== true) {
       void dropLeftoverTestRows(access);
       return false;
     }
+
     // Create the tables before the first stop: StarRocks may refuse to while a BE is down.
-    const rows = new TestRowWriter({
+    const rowWriter = new TestRowWriter({
       ...access,
       http_port: cluster.fe_ports.http_port,
       replicas: cluster.default_replication_num,
       backends: cluster.hosts.flatMap(host => host.be).length,
       probes,
     });
-    clients.rowWriter = rows;
-    await GracePeriod.of(options.signal).within(CANCELLATION_DEADLINES_MS.observe, rows.begin());
+    clients.rowWriter = rowWriter;
+    await GracePeriod.of(options.signal).within(CANCELLATION_DEADLINES_MS.observe, rowWriter.begin());
     return true;
   };
+
   return { fleet: probes.watch(machines), prepareBeforeSteps };
 }
 
@@ -109,24 +114,26 @@ export async function stopSimulatedClients(
   const interruption = clients.probes?.end() ?? null;
   const measured = interruption && { interruption };
   if (clients.rowWriter === undefined) return { ...measured };
-  const limit = hasFailed ? ROW_WAIT_SECONDS.failed : ROW_WAIT_SECONDS.changed;
-  const found = await GracePeriod.of(signal).within(
+
+  const limitSeconds = hasFailed ? ROW_WAIT_SECONDS.failed : ROW_WAIT_SECONDS.changed;
+  const rowCounts = await GracePeriod.of(signal).within(
     CANCELLATION_DEADLINES_MS.run,
-    clients.rowWriter.finish(limit * 1000),
+    clients.rowWriter.finish(limitSeconds * 1000),
   );
-  const rows = found ?? { written: 0, lost: null };
-  const { failure } = clients.rowWriter;
-  const notes =
-    rows.written === 0
-      ? [`No row could be written to check writes: ${failure}.`]
-      : rows.lost === null
-        ? [`The rows could not be read back: ${failure}.`]
-        : [];
-  const problems = rows.lost !== null && rows.lost > 0 ? [rowsLost(rows.lost, rows.written)] : [];
+  const rows = rowCounts ?? { written: 0, lost: null };
+
+  const notes = writeCheckNotes(rows, clients.rowWriter.failure);
+  const problems = rows.lost !== null && rows.lost > 0 ? [rowsLostProblem(rows.lost, rows.written)] : [];
   return { notes, problems, ...(interruption && { interruption: { ...interruption, rows } }) };
 }
 
-const rowsLost = (lost: number, written: number): Problem =>
+function writeCheckNotes({ written, lost }: WriteProbeRowCounts, failure: string): string[] {
+  if (written === 0) return [`No row could be written to check writes: ${failure}.`];
+  if (lost === null) return [`The rows could not be read back: ${failure}.`];
+  return [];
+}
+
+const rowsLostProblem = (lost: number, written: number): Problem =>
   makeProblem({
     code: 'E_ROWS_LOST',
     message: `${lost} of ${written} rows are gone that StarRocks acknowledged while this run changed nodes.`,
@@ -168,29 +175,31 @@ export class TestRowWriter {
   /** Starts writing. Resolves once the first row is written or has failed. */
   begin(): Promise<void> {
     this.#timer = setInterval(() => {
-      for (const kind of TEST_WRITE_METHODS) void this.#next(kind);
+      for (const kind of TEST_WRITE_METHODS) void this.#startWrite(kind);
     }, STATEMENT_INTERVAL_MS).unref();
-    return this.#next('inserts');
+    return this.#startWrite('inserts');
   }
 
-  #next(kind: TestWriteMethod): Promise<void> {
-    const write = this.#runningWrites.get(kind) ?? this.#write(kind).finally(() => this.#runningWrites.delete(kind));
+  #startWrite(kind: TestWriteMethod): Promise<void> {
+    const write =
+      this.#runningWrites.get(kind) ?? this.#writeNextRow(kind).finally(() => this.#runningWrites.delete(kind));
     this.#runningWrites.set(kind, write);
     return write;
   }
 
-  async #write(kind: TestWriteMethod): Promise<void> {
-    if (!this.#hasTestTables && kind === 'inserts') await this.#ask(sql => this.#makeTables(sql));
+  async #writeNextRow(kind: TestWriteMethod): Promise<void> {
+    if (!this.#hasTestTables && kind === 'inserts') await this.#tryOnSession(sql => this.#createTestTables(sql));
     if (!this.#hasTestTables) return;
-    const number = this.#acknowledgedRows[kind] + 1;
+
+    const rowNumber = this.#acknowledgedRows[kind] + 1;
     const failure = await this.#options.probes.measure(kind, () =>
-      kind === 'inserts' ? this.#insert(number) : this.#load(number),
+      kind === 'inserts' ? this.#insertRow(rowNumber) : this.#streamLoadRow(rowNumber),
     );
-    if (failure === null) this.#acknowledgedRows[kind] = number;
+    if (failure === null) this.#acknowledgedRows[kind] = rowNumber;
     else this.#lastFailureReason = failure;
   }
 
-  async #makeTables(sql: SqlConnection): Promise<void> {
+  async #createTestTables(sql: SqlConnection): Promise<void> {
     const { user, replicas, backends } = this.#options;
     // A killed run may have left its tables behind.
     await sendWriteCheckStatement(sql, { kind: 'dropRows' }, user);
@@ -198,7 +207,7 @@ export class TestRowWriter {
     this.#hasTestTables = true;
   }
 
-  #insert(rowNumber: number): Promise<void> {
+  #insertRow(rowNumber: number): Promise<void> {
     return this.#session.ask(sql => sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, this.#options.user));
   }
 
@@ -206,16 +215,17 @@ export class TestRowWriter {
    * Writes one row by Stream Load. The FE redirects it to a BE; that connection is tunnelled through the FE's machine,
    * which can reach every BE.
    */
-  async #load(number: number): Promise<void> {
+  async #streamLoadRow(rowNumber: number): Promise<void> {
     const { http_port: port, user, password } = this.#options;
     const { forward, ...fe } = await this.#feForLoads.open(async ({ address: host, forward }) => {
       return { host, port, stream: await forward(host, port), forward };
     });
+
     const signal = AbortSignal.timeout(CLIENT_STATEMENT_TIMEOUT_MS);
     const load = {
       database: WRITE_CHECK_DATABASE,
       table: WRITE_CHECK_TABLES.loads,
-      csv: `${number}\n`,
+      csv: `${rowNumber}\n`,
       user,
       password,
       signal,
@@ -235,26 +245,28 @@ export class TestRowWriter {
     clearInterval(this.#timer);
     await Promise.all(this.#runningWrites.values());
     const written = this.#acknowledgedRows.inserts + this.#acknowledgedRows.loads;
-    const end = performance.now() + limitMs;
+
+    const deadlineMs = performance.now() + limitMs;
     let found: number | null = written === 0 ? 0 : null;
-    while (found !== written && performance.now() < end) {
-      found = (await this.#ask(sql => this.#count(sql))) ?? found;
+    while (found !== written && performance.now() < deadlineMs) {
+      found = (await this.#tryOnSession(sql => this.#countRows(sql))) ?? found;
       if (found !== written) await sleep(STATEMENT_INTERVAL_MS, undefined, { ref: false });
     }
+
     if (found === written)
-      await this.#ask(sql => sendWriteCheckStatement(sql, { kind: 'dropRows' }, this.#options.user));
+      await this.#tryOnSession(sql => sendWriteCheckStatement(sql, { kind: 'dropRows' }, this.#options.user));
     this.#session.close();
     return { written, lost: found === null ? null : written - found };
   }
 
-  async #count(sql: SqlConnection): Promise<number> {
+  async #countRows(sql: SqlConnection): Promise<number> {
     let found = 0;
     for (const kind of TEST_WRITE_METHODS) found += await countWrittenRows(sql, kind, this.#acknowledgedRows[kind]);
     return found;
   }
 
   /** Runs `work` on the SQL session. If it fails, stores the error message in `failure` and returns null. */
-  #ask<T>(work: (sql: SqlConnection) => Promise<T>): Promise<T | null> {
+  #tryOnSession<T>(work: (sql: SqlConnection) => Promise<T>): Promise<T | null> {
     return this.#session.ask(work).catch(error => {
       this.#lastFailureReason = errorHeadline(error);
       return null;

@@ -19,8 +19,11 @@ export async function stoppedNodeWarnings(
 ): Promise<string[]> {
   const warnings = hosts.map(async host => {
     const machine = findReachedMachine(world.hosts, host.address);
-    if (machine?.containers.some(({ state }) => state === 'exited') !== true) return [];
-    return describeStops(host, machine, (await nullOnDeployError(readAuditRecords(machines, host))) ?? []);
+    const hasExitedContainer = machine?.containers.some(({ state }) => state === 'exited') === true;
+    if (!hasExitedContainer) return [];
+
+    const records = await nullOnDeployError(readAuditRecords(machines, host));
+    return describeStops(host, machine, records ?? []);
   });
   return (await Promise.all(warnings)).flat();
 }
@@ -30,6 +33,7 @@ export function describeStops(host: CompiledHost, machine: ObservedMachine, reco
   const stops = nodeServicesOf(host).flatMap(({ name }) => {
     const container = machine.containers.find(({ service }) => service === name);
     if (container?.state !== 'exited') return [];
+
     const startedMs = Date.parse(container.started_at) - machine.clock_skew_ms;
     const title = stepTitle({ action: 'stop', host: host.address, service: name });
     const record = records.find(
@@ -40,9 +44,13 @@ export function describeStops(host: CompiledHost, machine: ObservedMachine, reco
     );
     return record === undefined ? [] : { name, record };
   });
-  return [...groupBy(stops, ({ record }) => record)].map(([{ actor, ended, why }, nodes]) =>
-    escapeControlCharacters(
-      `${actor || 'Somebody'} stopped ${joinWithAnd(nodes.map(({ name }) => name))} on ${host.address} at ${ended.slice(0, 16).replace('T', ' ')} UTC${why === null ? '' : `: "${why}"`}. A deploy starts stopped nodes. To keep them down, set \`maintenance: true\` for that host.`,
-    ),
-  );
+
+  return [...groupBy(stops, ({ record }) => record)].map(([{ actor, ended, why }, nodes]) => {
+    const services = joinWithAnd(nodes.map(({ name }) => name));
+    const time = ended.slice(0, 16).replace('T', ' ');
+    const reason = why === null ? '' : `: "${why}"`;
+    return escapeControlCharacters(
+      `${actor || 'Somebody'} stopped ${services} on ${host.address} at ${time} UTC${reason}. A deploy starts stopped nodes. To keep them down, set \`maintenance: true\` for that host.`,
+    );
+  });
 }

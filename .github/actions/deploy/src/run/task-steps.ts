@@ -23,16 +23,17 @@ export class TaskStepTracker {
    * @param work returns its result as a clause, which replaces the step's reason; null keeps the reason
    */
   async next(work: () => Promise<string | null>): Promise<void> {
-    const at = this.#steps.findIndex(({ outcome }) => outcome === 'planned');
-    const tell = (news: Partial<StepReport>) => {
-      this.#steps = this.#steps.map((step, index) => (index === at ? { ...step, ...news } : step));
+    const stepIndex = this.#steps.findIndex(({ outcome }) => outcome === 'planned');
+    const updateStep = (changes: Partial<StepReport>) => {
+      this.#steps = this.#steps.map((step, index) => (index === stepIndex ? { ...step, ...changes } : step));
     };
-    tell({ outcome: 'running', started: new Date().toISOString() });
+
+    updateStep({ outcome: 'running', started: new Date().toISOString() });
     try {
       const reason = await work();
-      tell({ outcome: 'done', ended: new Date().toISOString(), ...(reason !== null && { reason }) });
+      updateStep({ outcome: 'done', ended: new Date().toISOString(), ...(reason !== null && { reason }) });
     } catch (error) {
-      tell({ outcome: 'failed', ended: new Date().toISOString() });
+      updateStep({ outcome: 'failed', ended: new Date().toISOString() });
       throw error;
     }
   }

@@ -6,22 +6,29 @@ import type { ProgressCallback } from './converge-types.ts';
  * thing at a time, so a wait ends when the next one begins, or when the cluster is observed again.
  */
 export function trackProgress(view: ProgressView): ProgressCallback {
-  const since = new Map<string, { activity: string; startedAtMs: number }>();
-  const end = (name: string, service: string | null): void => {
-    since.delete(name);
+  const activitiesByName = new Map<string, { activity: string; startedAtMs: number }>();
+  const endActivity = (name: string, service: string | null): void => {
+    activitiesByName.delete(name);
     view.show({ host: name, service, activity: '', startedAtMs: performance.now() });
   };
+
   return ({ host, service, activity }) => {
     const name = host ?? 'cluster';
-    if (activity?.startsWith(WAITING_PREFIX) === true || (host === null && activity === null)) {
-      for (const [other, { activity: was }] of [...since])
-        if (other !== name && was !== activity && was.startsWith(WAITING_PREFIX)) end(other, null);
+    const endsOtherWaits = activity?.startsWith(WAITING_PREFIX) === true || (host === null && activity === null);
+    if (endsOtherWaits) {
+      for (const [otherName, { activity: otherActivity }] of [...activitiesByName]) {
+        const isOtherWait =
+          otherName !== name && otherActivity !== activity && otherActivity.startsWith(WAITING_PREFIX);
+        if (isOtherWait) endActivity(otherName, null);
+      }
     }
-    if (activity === null) return end(name, service);
-    const before = since.get(name);
-    const at = before?.activity === activity ? before.startedAtMs : performance.now();
-    since.set(name, { activity, startedAtMs: at });
-    view.show({ host: name, service, activity, startedAtMs: at });
+
+    if (activity === null) return endActivity(name, service);
+
+    const previous = activitiesByName.get(name);
+    const startedAtMs = previous?.activity === activity ? previous.startedAtMs : performance.now();
+    activitiesByName.set(name, { activity, startedAtMs });
+    view.show({ host: name, service, activity, startedAtMs });
   };
 }
 

@@ -11,10 +11,14 @@ export function unfinishedRemovals(
   { hosts }: ClusterJson,
   { world, removedWhileUnreachable = [] }: RunState,
 ): string[] {
-  const withTools = world?.leaving_hosts.flatMap(({ address, tools }) => {
+  const hostsWithTools = world?.leaving_hosts.flatMap(({ address, tools }) => {
     if (tools === undefined || hosts.some(host => host.address === address)) return [];
+
     const containers = findReachedMachine(world.hosts, address)?.containers;
-    return containers === undefined || containers.some(one => isProxyOrMonitoringService(one.service)) ? address : [];
+    const mayHaveTools =
+      containers === undefined || containers.some(({ service }) => isProxyOrMonitoringService(service));
+    return mayHaveTools ? address : [];
   });
-  return [...new Set([...removedWhileUnreachable, ...(withTools ?? [])])];
+
+  return [...new Set([...removedWhileUnreachable, ...(hostsWithTools ?? [])])];
 }

@@ -26,18 +26,21 @@ export function withUnfinishedWork(
   lockedHosts: ReadonlySet<string>,
 ): Pick<RunState, 'problems' | 'notes'> {
   const { problems, notes } = state;
-  const left = describeUnfinishedWork(options, state, lockedHosts);
-  const lost = problems.find(({ code }) => code === 'E_LOCK_LOST');
-  if (lost === undefined) return { problems, notes: [...left, ...notes] };
-  const message = [lost.message, ...left].join(' ');
-  return { notes, problems: problems.map(one => (one === lost ? { ...lost, message } : one)) };
+  const unfinishedWork = describeUnfinishedWork(options, state, lockedHosts);
+  const lostLock = problems.find(({ code }) => code === 'E_LOCK_LOST');
+  if (lostLock === undefined) return { problems, notes: [...unfinishedWork, ...notes] };
+
+  const message = [lostLock.message, ...unfinishedWork].join(' ');
+  return { notes, problems: problems.map(problem => (problem === lostLock ? { ...lostLock, message } : problem)) };
 }
 
 /** Names this run as the cause of a stopped node that it has stopped itself. */
-export function withOwnStopAsCause(found: Diagnosis, { worldBefore, records }: RunState): Diagnosis {
-  const isOwn =
-    found.code === 'D_STOPPED' && worldBefore !== null && lastStopOf(found.node, { worldBefore, records }) !== null;
-  return isOwn ? { ...found, cause: 'This run stopped it, and ended without starting it again.' } : found;
+export function withOwnStopAsCause(diagnosis: Diagnosis, { worldBefore, records }: RunState): Diagnosis {
+  const isOwnStop =
+    diagnosis.code === 'D_STOPPED' &&
+    worldBefore !== null &&
+    lastStopOf(diagnosis.node, { worldBefore, records }) !== null;
+  return isOwnStop ? { ...diagnosis, cause: 'This run stopped it, and ended without starting it again.' } : diagnosis;
 }
 
 function describeUnfinishedWork(
@@ -51,44 +54,52 @@ function describeUnfinishedWork(
   // These two stop nodes on purpose, and no deploy finishes their work.
   const leavesNodesStopped = request.intent === 'stop' || request.intent === 'recover';
   if (!mayBeUnfinished || leavesNodesStopped || worldBefore === null || world === null) return [];
+
   const run = { worldBefore, records, lockedHosts };
-  const v = readOnlyView(desired.cluster, world);
-  const byState = groupBy<ClusterNode, NodeLeft>([...v.frontends, ...v.backends], node => howNodeIsLeft(node, run));
-  const blacklisted = v.backends.filter(node =>
+  const view = readOnlyView(desired.cluster, world);
+  const nodesByState = groupBy<ClusterNode, NodeLeft>([...view.frontends, ...view.backends], node =>
+    howNodeIsLeft(node, run),
+  );
+  const blacklisted = view.backends.filter(node =>
     blacklistEntriesForBackend(world, node).some(({ addedBy }) => addedBy === 'run'),
   );
-  const left = [
-    ...listNodes('Stopped', byState.get('stopped') ?? []),
-    ...listNodes('Possibly stopped', byState.get('unknown') ?? []),
+
+  const sentences = [
+    ...listNodes('Stopped', nodesByState.get('stopped') ?? []),
+    ...listNodes('Possibly stopped', nodesByState.get('unknown') ?? []),
     ...listNodes('On the blacklist', blacklisted),
-    ...(isBalancingSuspended(v) ? ['Tablet repair and balancing may be off.'] : []),
+    ...(isBalancingSuspended(view) ? ['Tablet repair and balancing may be off.'] : []),
   ];
-  if (left.length === 0) return [];
-  return [`This run leaves work undone. ${left.join(' ')} The next ${quoteCommand('deploy')} continues from there.`];
+  if (sentences.length === 0) return [];
+  return [
+    `This run leaves work undone. ${sentences.join(' ')} The next ${quoteCommand('deploy')} continues from there.`,
+  ];
 }
 
 type NodeLeft = 'stopped' | 'unknown' | 'not-stopped';
 
 /** Returns the step that may have left this node stopped; null if it was down before, or was started again. */
 function lastStopOf(key: string, { worldBefore, records }: Omit<EndedRun, 'lockedHosts'>): StepRecord | null {
-  const last = records.findLast(
+  const lastStop = records.findLast(
     ({ step, outcome }) => outcome !== 'not-begun' && stoppedNodes(step.operations).has(key),
   );
-  if (last === undefined || findNodeContainer(worldBefore.hosts, key)?.state !== 'running') return null;
-  const lastOperation = last.step.operations.findLast(operation => stoppedNodes([operation]).has(key));
-  return last.outcome === 'done' && lastOperation?.kind !== 'stop' ? null : last;
+  if (lastStop === undefined || findNodeContainer(worldBefore.hosts, key)?.state !== 'running') return null;
+
+  const lastOperation = lastStop.step.operations.findLast(operation => stoppedNodes([operation]).has(key));
+  return lastStop.outcome === 'done' && lastOperation?.kind !== 'stop' ? null : lastStop;
 }
 
 function howNodeIsLeft(node: ClusterNode, { lockedHosts, ...run }: EndedRun): NodeLeft {
-  const last = lastStopOf(node.key, run);
-  if (last === null) return 'not-stopped';
-  if (node.machine === null || last.outcome === 'running' || !lockedHosts.has(node.host.address)) return 'unknown';
+  const lastStop = lastStopOf(node.key, run);
+  if (lastStop === null) return 'not-stopped';
+
+  if (node.machine === null || lastStop.outcome === 'running' || !lockedHosts.has(node.host.address)) return 'unknown';
   return isRunningOrRestarting(node) ? 'not-stopped' : 'stopped';
 }
 
 function listNodes(label: string, nodes: readonly ClusterNode[]): string[] {
   const places = [...groupBy(nodes, ({ service }) => service.name)].map(
-    ([name, alike]) => `${name} on ${addressRangeText(alike.map(({ host }) => host.address))}`,
+    ([name, nodesOfService]) => `${name} on ${addressRangeText(nodesOfService.map(({ host }) => host.address))}`,
   );
   return places.length === 0 ? [] : [`${label}: ${joinWithAnd(places)}.`];
 }

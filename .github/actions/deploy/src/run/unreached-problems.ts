@@ -13,21 +13,23 @@ export function unreachedMachineProblems(
   unreached: ReadonlyMap<string, DeployError>,
   chosen: ReadonlySet<string> | null,
 ): Problem[] {
-  const all = [...unreached].flatMap(([address, { problem }]) =>
+  const problems = [...unreached].flatMap(([address, { problem }]) =>
     chosen === null || chosen.has(address) ? [problem] : [],
   );
-  const strange = all.filter(({ code }) => code === 'E_HOST_KEY_UNKNOWN');
-  return strange.length < 2 ? all : [notTrusted(strange), ...all.filter(one => !strange.includes(one))];
+
+  const unknownKeys = problems.filter(({ code }) => code === 'E_HOST_KEY_UNKNOWN');
+  if (unknownKeys.length < 2) return problems;
+  return [unknownHostKeysProblem(unknownKeys), ...problems.filter(problem => !unknownKeys.includes(problem))];
 }
 
 /** Merges the problems of unknown host keys into one. In a new checkout all are unknown, and one command adds them. */
-const notTrusted = (strange: readonly Problem[]): Problem => ({
+const unknownHostKeysProblem = (unknownKeys: readonly Problem[]): Problem => ({
   code: 'E_HOST_KEY_UNKNOWN',
   host: null,
   step: 'connect',
-  message: `The host keys of ${strange.map(({ host }) => host).join(', ')} are not in known_hosts.`,
+  message: `The host keys of ${unknownKeys.map(({ host }) => host).join(', ')} are not in known_hosts.`,
   hint: `Run ${quoteCommand('trust')}: it shows the fingerprint of each machine and saves the keys that you confirm.`,
-  detail: strange.map(({ message }) => message),
+  detail: unknownKeys.map(({ message }) => message),
 });
 
 /** If machines were not reached, these problems only mean that it is unknown whether a cluster exists. */
@@ -43,16 +45,12 @@ export const omitSideEffectsOfUnreachableHosts = <P extends Problem>(
 ): readonly P[] => (unreached.length === 0 ? planned : planned.filter(({ code }) => !CONSEQUENCES.has(code)));
 
 /** Adds the ways out for a silent member. Before the first deploy, a wrong address is the likelier cause. */
-export function withAdviceForGoneMachine(problem: Problem, v: ClusterView): Problem & Partial<Advice> {
-  const host = v.desired.hosts.find(({ address }) => address === problem.host);
-  const isDeployed = [...v.machines.values()].some(({ containers }) => containers.length > 0);
-  return host !== undefined && ['E_UNREACHABLE', 'E_SSH_TIMEOUT'].includes(problem.code)
-    ? {
-        ...problem,
-        ...anyOf(
-          manualWay(problem.hint, 'reconnect'),
-          isDeployed && isMachineSilent(v.world.hosts[host.address]) ? adviceForGoneMachine(v, host) : null,
-        ),
-      }
-    : problem;
+export function withAdviceForGoneMachine(problem: Problem, view: ClusterView): Problem & Partial<Advice> {
+  const host = view.desired.hosts.find(({ address }) => address === problem.host);
+  if (host === undefined || !['E_UNREACHABLE', 'E_SSH_TIMEOUT'].includes(problem.code)) return problem;
+
+  const isDeployed = [...view.machines.values()].some(({ containers }) => containers.length > 0);
+  const mayBeGone = isDeployed && isMachineSilent(view.world.hosts[host.address]);
+  const advice = anyOf(manualWay(problem.hint, 'reconnect'), mayBeGone ? adviceForGoneMachine(view, host) : null);
+  return { ...problem, ...advice };
 }

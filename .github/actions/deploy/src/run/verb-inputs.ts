@@ -12,9 +12,10 @@ export function rejectInputsNotTaken(
   taken: readonly VerbInput[],
   given: (name: VerbInput) => string,
 ): void {
-  const all = new Set(VERB_NAMES.flatMap(inputsOfVerb));
-  const extra = [...all].filter(name => given(name).trim() !== '' && !taken.includes(name));
+  const allInputs = new Set(VERB_NAMES.flatMap(inputsOfVerb));
+  const extra = [...allInputs].filter(name => given(name).trim() !== '' && !taken.includes(name));
   if (extra.length === 0) return;
+
   const quoted = (names: readonly VerbInput[]): string[] => names.map(name => `\`${name}\``);
   throw new DeployError({
     code: 'E_INPUT',
