@@ -26,52 +26,66 @@ export const gateToStopComputeNodes = (nodes: readonly BeNode[]): SafetyGate & G
 });
 
 /** Returns as many of these compute nodes, from the front, as may stop together; at least one. */
-export function widestComputeWave(v: ClusterView, due: readonly BeNode[]): readonly BeNode[] {
-  const wave = due.slice(0, maxComputeNodesDown(v.backends.filter(isComputeNode).length));
-  return whyGateFails(gateToStopComputeNodes(wave), v) === null ? wave : due.slice(0, 1);
+export function widestComputeWave(view: ClusterView, due: readonly BeNode[]): readonly BeNode[] {
+  const computeNodeCount = view.backends.filter(isComputeNode).length;
+  const wave = due.slice(0, maxComputeNodesDown(computeNodeCount));
+
+  const mayStopTogether = whyGateFails(gateToStopComputeNodes(wave), view) === null;
+  return mayStopTogether ? wave : due.slice(0, 1);
 }
 
 /** Tells changes apart: BEs with the same key get the same new image, settings and memory in this run. */
-const changeKey = ({ world }: ClusterView, { key, host, service }: BeNode): string =>
-  JSON.stringify([
+function changeKey({ world }: ClusterView, { key, host, service }: BeNode): string {
+  const confChanges = host.files
+    .filter(file => file.service === service.name)
+    .flatMap(({ path }) => world.change_texts_by_conf?.[`${host.address}/${path}`] ?? []);
+
+  return JSON.stringify([
     service.image,
     world.definition_changes_by_node?.[key],
     world.memory_changes_by_node?.[key]?.new_limit_bytes,
-    host.files.flatMap(({ path, service: owner }) =>
-      owner === service.name ? (world.change_texts_by_conf?.[`${host.address}/${path}`] ?? []) : [],
-    ),
+    confChanges,
   ]);
+}
 
-const triedChangeKeys = memoize((v: ClusterView): ReadonlySet<string> => {
-  const redefined = new Set(v.progress.redefined_nodes);
-  const proven = v.backends.filter(node => redefined.has(node.key) && !isComputeNode(node) && isServing(node));
-  return new Set(proven.map(node => changeKey(v, node)));
+/** Returns the keys of the changes that this run has given to a BE which serves again. */
+const triedChangeKeys = memoize((view: ClusterView): ReadonlySet<string> => {
+  const redefinedKeys = new Set(view.progress.redefined_nodes);
+  const provenBackends = view.backends.filter(
+    node => redefinedKeys.has(node.key) && !isComputeNode(node) && isServing(node),
+  );
+  return new Set(provenBackends.map(node => changeKey(view, node)));
 });
 
 /** Whether this BE would be the first with its new definition, so that `max_unavailable` does not apply to it yet. */
-export const isChangeUntried = (v: ClusterView, node: BeNode): boolean =>
-  v.desired.max_unavailable !== undefined &&
-  v.request.intent === 'converge' &&
-  !triedChangeKeys(v).has(changeKey(v, node));
+export const isChangeUntried = (view: ClusterView, node: BeNode): boolean =>
+  view.desired.max_unavailable !== undefined &&
+  view.request.intent === 'converge' &&
+  !triedChangeKeys(view).has(changeKey(view, node));
 
 /**
  * Returns `first`, and as many of the other BEs of its location as may stop with it. Labels only choose the candidates:
  * older and colocated tables ignore them, so the places of the replicas decide.
  */
-export function widestBackendWave(v: ClusterView, first: BeNode, due: readonly BeNode[]): readonly BeNode[] {
-  const width = maxBackendsUnavailable(v.desired);
-  if (width < 2 || needsCanaryBackend(v) || isChangeUntried(v, first)) return [first];
-  const groups = allTabletGroups(v.world.replicas);
-  if (!groups.known) return [first];
+export function widestBackendWave(view: ClusterView, first: BeNode, due: readonly BeNode[]): readonly BeNode[] {
+  const maxWidth = maxBackendsUnavailable(view.desired);
+  if (maxWidth < 2 || needsCanaryBackend(view) || isChangeUntried(view, first)) return [first];
+
+  const tabletGroups = allTabletGroups(view.world.replicas);
+  if (!tabletGroups.known) return [first];
+
   let wave = [first];
   for (const node of due) {
-    if (wave.length === width) break;
-    if (node === first || node.host.location !== first.host.location || isChangeUntried(v, node)) continue;
-    const wider = [...wave, node];
+    if (wave.length === maxWidth) break;
+    if (node === first || node.host.location !== first.host.location || isChangeUntried(view, node)) continue;
+
+    const widerWave = [...wave, node];
     const mayJoin =
-      whyTooManyWouldBeDown(v, gateToStopBackends(wider).nodes, width) === null &&
-      tabletsThatNeedBackend(v, groups.value, node, wider).length === 0;
-    if (mayJoin) wave = wider;
+      whyTooManyWouldBeDown(view, gateToStopBackends(widerWave).nodes, maxWidth) === null &&
+      tabletsThatNeedBackend(view, tabletGroups.value, node, widerWave).length === 0;
+    if (mayJoin) wave = widerWave;
   }
-  return findStopObstacle(v, gateToStopBackends(wave)) === null ? wave : [first];
+
+  const mayStopTogether = findStopObstacle(view, gateToStopBackends(wave)) === null;
+  return mayStopTogether ? wave : [first];
 }

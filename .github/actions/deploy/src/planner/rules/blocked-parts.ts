@@ -29,33 +29,51 @@ export interface PartialRun {
 }
 
 /** An empty node beside a refused one may lack the same disk, and would write its new data below the mount point. */
-const holdsBack =
-  (node: FeNode | BeNode) =>
-  ({ host, service }: Refusal): boolean =>
-    host === node.host.address && (service === node.service.name || isEmpty(node));
+function holdsNodeBack(refusal: Refusal, node: FeNode | BeNode): boolean {
+  if (refusal.host !== node.host.address) return false;
+  return refusal.service === node.service.name || isEmptyNode(node);
+}
 
-const isEmpty = (node: FeNode | BeNode): boolean =>
-  isFrontend(node) ? isFrontendWithoutMetadata(node) : node.container === null && clusterIdOf(node) === null;
+function isEmptyNode(node: FeNode | BeNode): boolean {
+  if (isFrontend(node)) return isFrontendWithoutMetadata(node);
+  return node.container === null && clusterIdOf(node) === null;
+}
 
 /** Only a deploy and `start` leave nodes out. Another verb does all that a person has asked for, or nothing. */
-export const withoutBlockedParts = memoize((v: ClusterView): PartialRun => {
-  const mayLeaveOut = v.request.intent === 'converge' || v.request.intent === 'start';
-  const refused = mayLeaveOut ? refusalsOfRun(v) : [];
-  if (refused.length === 0 || refused.some(({ blocks }) => blocks === 'run')) return { view: v, skipped: [] };
-  const { desired, world, request, progress } = v;
-  const machines = new Set(refused.flatMap(({ blocks, host }) => (blocks === 'machine' ? host : [])));
-  const skippedNodes = [...v.frontends, ...v.backends]
-    .filter(node => refused.some(holdsBack(node)))
+export const withoutBlockedParts = memoize((view: ClusterView): PartialRun => {
+  const { desired, world, request, progress } = view;
+
+  const mayLeaveOut = request.intent === 'converge' || request.intent === 'start';
+  const refusals = mayLeaveOut ? refusalsOfRun(view) : [];
+  const isWholeRunRefused = refusals.some(({ blocks }) => blocks === 'run');
+  if (refusals.length === 0 || isWholeRunRefused) return { view, skipped: [] };
+
+  const skippedNodes = [...view.frontends, ...view.backends]
+    .filter(node => refusals.some(refusal => holdsNodeBack(refusal, node)))
     .map(({ key }) => key);
-  const hasMore = (host: CompiledHost): boolean =>
-    hasNoNodes(host) || nodeServicesOf(host).some(({ name }) => !skippedNodes.includes(nodeKey(host.address, name)));
-  const isDeclared = (address: string): boolean => desired.hosts.some(host => host.address === address);
-  const hosts = [...desired.hosts.filter(hasMore), ...world.leaving_hosts.filter(host => !isDeclared(host.address))]
-    .map(({ address }) => address)
-    .filter(address => !machines.has(address) && requestIncludesHost(request, address));
-  const rest = { ...request, hosts: new Set(hosts), skippedNodes };
-  return { view: buildView({ desired, world, progress, request: rest }), skipped: refused };
+  const hosts = remainingAddresses(view, refusals, skippedNodes);
+
+  const narrowedRequest = { ...request, hosts, skippedNodes };
+  return { view: buildView({ desired, world, progress, request: narrowedRequest }), skipped: refusals };
 });
+
+/** Returns the chosen machines that are not refused as a whole, and of which not every node is skipped. */
+function remainingAddresses(
+  { desired, world, request }: ClusterView,
+  refusals: readonly Refusal[],
+  skippedNodeKeys: readonly string[],
+): Set<string> {
+  const hasWorkLeft = (host: CompiledHost): boolean =>
+    hasNoNodes(host) || nodeServicesOf(host).some(({ name }) => !skippedNodeKeys.includes(nodeKey(host.address, name)));
+  const isUndeclared = ({ address }: CompiledHost): boolean => !desired.hosts.some(host => host.address === address);
+  const hosts = [...desired.hosts.filter(hasWorkLeft), ...world.leaving_hosts.filter(isUndeclared)];
+
+  const refusedAddresses = new Set(refusals.filter(({ blocks }) => blocks === 'machine').map(({ host }) => host));
+  const addresses = hosts
+    .map(({ address }) => address)
+    .filter(address => !refusedAddresses.has(address) && requestIncludesHost(request, address));
+  return new Set(addresses);
+}
 
 /** A data move that waits for a person's decision is no failure. All else that a run skips is broken. */
 export const asSkipped = (refusal: Refusal): PostponedChange =>
@@ -66,19 +84,18 @@ export const asSkipped = (refusal: Refusal): PostponedChange =>
  * - The cluster has a leader, or is about to elect one.
  * - The release does not change, because a release change must cover all nodes.
  * - No address changes, because all BEs of a machine must change it together.
- * - No living node is to leave, because its replacement may be among the skipped nodes.
  * - No copy replaces its original, because a person may still decide that it takes over that machine's nodes.
+ * - No living node is to leave, because its replacement may be among the skipped nodes.
  */
-export const mayChangeTheRest = (v: ClusterView): boolean =>
-  (v.rows !== null || isElecting(v)) &&
-  pendingVersionChange(v) === null &&
-  movedNodes(v).length === 0 &&
-  !clonedMachines(v).some(clone => replacesOriginal(v, clone)) &&
-  [...v.leavingFrontends, ...v.leavingBackends].every(node => node.row === null || isDownOrDead(node));
+export const mayChangeTheRest = (view: ClusterView): boolean =>
+  (view.rows !== null || isElecting(view)) &&
+  pendingVersionChange(view) === null &&
+  movedNodes(view).length === 0 &&
+  !clonedMachines(view).some(clone => replacesOriginal(view, clone)) &&
+  [...view.leavingFrontends, ...view.leavingBackends].every(node => node.row === null || isDownOrDead(node));
 
 /** Whether the FEs find a leader by themselves, as after a restart of the last one. */
-const isElecting = (v: ClusterView): boolean =>
-  canElectLeaderWithout(
-    v,
-    allFrontends(v).filter(node => !isRunningOrRestarting(node)),
-  );
+function isElecting(view: ClusterView): boolean {
+  const stoppedFrontends = allFrontends(view).filter(node => !isRunningOrRestarting(node));
+  return canElectLeaderWithout(view, stoppedFrontends);
+}

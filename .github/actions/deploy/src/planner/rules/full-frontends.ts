@@ -24,42 +24,59 @@ const RESTART_ORDER = ['OBSERVER', 'FOLLOWER', 'LEADER'] as const;
  * Nothing gentler helps: StarRocks keeps no connection for root, counts SQL over HTTP too, and reads
  * `qe_max_connection` only at its start (ConnectScheduler.java).
  */
-export function restartOneFullFrontendRule(v: ClusterView): PlannerDecision | null {
-  if (v.rows !== null || v.frontends.some(({ key }) => v.progress.started_nodes[key] !== undefined)) return null;
-  const running = v.frontends.filter(isContainerRunning);
-  if (!running.every(({ key }) => isAtConnectionLimit(v.world, key))) return null;
-
-  const due = running.filter(node => isDueToRestart(v, node) && whyNodeCouldNotStartAgain(v, node) === null);
-  const [node] = RESTART_ORDER.flatMap(role => due.filter(one => namedRoleOf(v, one) === role));
+export function restartOneFullFrontendRule(view: ClusterView): PlannerDecision | null {
+  const node = fullFrontendToRestart(view);
   if (node === undefined) return null;
-  const gate: SafetyGate = { kind: 'quorum-by-roles', node: node.key };
+
+  const isLeader = namedRoleOf(view, node) === 'LEADER';
   // With two followers, the leader would have to stop first. `stop` does that.
-  const isOnlyFollower = namedRoleOf(v, node) === 'LEADER' && quorumOf(v).voters.length === 1;
-  const outage = isOnlyFollower && v.desired.allow_outage ? OUTAGE_WITHOUT_MAJORITY : null;
-  const gates = outage === null ? [gate] : [];
-  const reason = whyAnyGateFails(gates, v);
-  if (reason !== null)
+  const isOnlyFollower = isLeader && quorumOf(view).voters.length === 1;
+  const outage = isOnlyFollower && view.desired.allow_outage ? OUTAGE_WITHOUT_MAJORITY : null;
+  const gates: SafetyGate[] = outage === null ? [{ kind: 'quorum-by-roles', node: node.key }] : [];
+
+  const obstacle = whyAnyGateFails(gates, view);
+  if (obstacle !== null) {
     return refuseWithNodeProblem(
       node,
       'E_GATE',
-      `No FE has a free connection, and the FE on ${node.host.address} cannot be restarted now: ${reason}.`,
+      `No FE has a free connection, and the FE on ${node.host.address} cannot be restarted now: ${obstacle}.`,
       anyOf(
         manualWay('Close connections in the clients.'),
         isOnlyFollower ? way`Or accept a short outage with ${ALLOW_OUTAGE} in cluster.yaml, and ${RUN_AGAIN}.` : null,
         way`Or, with an outage, run ${command('stop')}, and then ${DEPLOY}.`,
       ),
     );
-  const roll = v.request.intent === 'restart' ? restartWithSameDefinition(v) : restartWithNewContainerDefinition(v);
-  const step = restartStep(node, roll, gates, outage);
+  }
+
+  const strategy =
+    view.request.intent === 'restart' ? restartWithSameDefinition(view) : restartWithNewContainerDefinition(view);
+  const step = restartStep(node, strategy, gates, outage);
   // Without SQL, a leader cannot hand over before it stops.
-  const operations = namedRoleOf(v, node) === 'LEADER' ? step.operations : withGracefulExit(v, node, step.operations);
+  const operations = isLeader ? step.operations : withGracefulExit(view, node, step.operations);
   return runStepsDecisionOrNull('restart an FE, because none has a free connection', [{ ...step, operations }]);
 }
 
+/** Returns the first FE that is due to restart, if every running FE is full and this run has started none yet. */
+function fullFrontendToRestart(view: ClusterView): FeNode | undefined {
+  if (view.rows !== null) return undefined;
+
+  const hasStartedFrontend = view.frontends.some(({ key }) => view.progress.started_nodes[key] !== undefined);
+  if (hasStartedFrontend) return undefined;
+
+  const running = view.frontends.filter(isContainerRunning);
+  const areAllFull = running.every(({ key }) => isAtConnectionLimit(view.world, key));
+  if (!areAllFull) return undefined;
+
+  const due = running.filter(node => isDueToRestart(view, node) && whyNodeCouldNotStartAgain(view, node) === null);
+  const dueInOrder = RESTART_ORDER.flatMap(role => due.filter(node => namedRoleOf(view, node) === role));
+  return dueInOrder[0];
+}
+
 /** Whether this run restarts the FE anyway. Another release, role or data folder has rules that need the leader's rows. */
-function isDueToRestart(v: ClusterView, node: FeNode): boolean {
+function isDueToRestart(view: ClusterView, node: FeNode): boolean {
+  if (view.request.intent === 'restart') return isSelectedAndReachable(node);
+
   const { container, service, machine } = node;
-  if (v.request.intent === 'restart') return isSelectedAndReachable(node);
   return (
     needsNewContainerDefinition(node) &&
     container?.image === service.image &&

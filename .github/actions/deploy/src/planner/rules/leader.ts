@@ -45,103 +45,107 @@ import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from './
 import { isBalancingSuspended } from './upgrade.ts';
 import { waitUntil } from './wait-limit.ts';
 
-const founderOf = (v: ClusterView): FeNode | undefined =>
-  v.frontends.find(node => node.host.address === v.desired.master_host);
+/** Returns the FE on `master_host`, which bootstraps the cluster. */
+const founderOf = (view: ClusterView): FeNode | undefined =>
+  view.frontends.find(node => node.host.address === view.desired.master_host);
 
 /**
  * Moves aside the first FE's partial metadata if the creation of the cluster was interrupted. No other FE has metadata
  * yet, so it is safe to create the cluster again.
  */
-export function moveAsideFailedBootstrapMetadataRule(v: ClusterView): PlannerDecision | null {
-  const founder = founderOf(v);
-  if (v.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
-  if (founder.state.data !== 'half-joined' || v.progress.started_nodes[founder.key] !== undefined) return null;
+export function moveAsideFailedBootstrapMetadataRule(view: ClusterView): PlannerDecision | null {
+  const founder = founderOf(view);
+  if (view.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
+
+  const wasInterrupted = founder.state.data === 'half-joined' && view.progress.started_nodes[founder.key] === undefined;
+  if (!wasInterrupted) return null;
+
   const gate: SafetyGate = { kind: 'nothing-founded', founderAddress: founder.host.address };
-  if (whyGateFails(gate, v) !== null) return null;
-  return runStepsDecisionOrNull('move aside the metadata of an interrupted bootstrap', [
-    moveMetadataAsideStep(founder, 'bootstrap was interrupted', gate),
-  ]);
+  if (whyGateFails(gate, view) !== null) return null;
+
+  const step = moveMetadataAsideStep(founder, 'bootstrap was interrupted', gate);
+  return runStepsDecisionOrNull('move aside the metadata of an interrupted bootstrap', [step]);
 }
 
-export function bootstrapNewClusterRule(v: ClusterView): PlannerDecision | null {
-  if (v.rows !== null) return null;
-  const gate: SafetyGate = {
-    kind: 'nothing-founded',
-    founderAddress: v.desired.master_host,
-  };
-  const trace = whyGateFails(gate, v);
-  const founder = founderOf(v);
-  if (trace !== null) {
-    const mayStart = allFrontends(v).some(
+/** Starts the first FE of a new cluster, if no leader answers and no machine has a trace of a cluster. */
+export function bootstrapNewClusterRule(view: ClusterView): PlannerDecision | null {
+  if (view.rows !== null) return null;
+
+  const gate: SafetyGate = { kind: 'nothing-founded', founderAddress: view.desired.master_host };
+  const obstacle = whyGateFails(gate, view);
+  if (obstacle !== null) {
+    // Later rules start an FE that has a container or metadata.
+    const hasFrontendToStart = allFrontends(view).some(
       node => node.container !== null || !['empty', 'unknown'].includes(node.state.data),
     );
-    return mayStart ? null : blockedFounding(v, trace);
+    return hasFrontendToStart ? null : refuseBootstrap(view, obstacle);
   }
+
+  const founder = founderOf(view);
   if (founder === undefined || !isSelectedAndReachable(founder)) {
-    return blockedFounding(v, `${v.desired.master_host} is not among the chosen hosts`);
+    return refuseBootstrap(view, `${view.desired.master_host} is not among the chosen hosts`);
   }
-  if (founder.state.data === 'joining' || (isRunningOrRestarting(founder) && isContainerUpToDate(founder))) return null;
-  return runStepsDecisionOrNull('bootstrap the cluster', [
-    nodeStep(
-      founder,
-      'found',
-      'no FE exists yet',
-      [...objectStorageWriteTestOperations(v, founder), composeUpOperation(founder)],
-      [gate],
-    ),
-  ]);
+
+  const isUnderWay =
+    founder.state.data === 'joining' || (isRunningOrRestarting(founder) && isContainerUpToDate(founder));
+  if (isUnderWay) return null;
+
+  const operations = [...objectStorageWriteTestOperations(view, founder), composeUpOperation(founder)];
+  const step = nodeStep(founder, 'found', 'no FE exists yet', operations, [gate]);
+  return runStepsDecisionOrNull('bootstrap the cluster', [step]);
 }
 
 /**
  * Whether any declared machine is unreachable. It may still have the data, so no hint may then advise a restore or
  * move.
  */
-const hasUnreachedMachine = (v: ClusterView): boolean =>
-  v.desired.hosts.some(({ address }) => !v.machines.has(address));
+const hasUnreachedMachine = (view: ClusterView): boolean =>
+  view.desired.hosts.some(({ address }) => !view.machines.has(address));
 
-function reachAll({ desired }: ClusterView, then: RemedyPhrase): Advice {
-  const resting = desired.hosts.find(host => host.maintenance);
+function adviceToReachAllMachines({ desired }: ClusterView, nextRun: RemedyPhrase): Advice {
+  const hostInMaintenance = desired.hosts.find(host => host.maintenance);
   return anyOf(
-    resting === undefined ? null : adviceForAbsentMachine(resting),
-    way`${byHand('reconnect', 'make every machine reachable')}, then ${then}.`,
-    resting?.fe == null ? null : adviceToRestoreCluster({ desired }),
+    hostInMaintenance === undefined ? null : adviceForAbsentMachine(hostInMaintenance),
+    way`${byHand('reconnect', 'make every machine reachable')}, then ${nextRun}.`,
+    hostInMaintenance?.fe == null ? null : adviceToRestoreCluster({ desired }),
   );
 }
 
-function blockedFounding(v: ClusterView, reason: string): PlannerDecision | null {
-  const message = `${describeMissingLeader(v.world)}, and a new cluster cannot be bootstrapped: ${reason}.`;
-  const problem = planProblem('E_FOUNDING_REFUSED', v.desired.master_host, message, adviceForBlockedFounding(v));
+function refuseBootstrap(view: ClusterView, obstacle: string): PlannerDecision | null {
+  const message = `${describeMissingLeader(view.world)}, and a new cluster cannot be bootstrapped: ${obstacle}.`;
+  const problem = planProblem('E_FOUNDING_REFUSED', view.desired.master_host, message, adviceForRefusedBootstrap(view));
   return refuseIfAnyProblems([{ ...problem, step: 'found' }]);
 }
 
 /** Lists the old and the new machines, which the first of two commits has if all machines are replaced. */
 function hostsOfFirstCommit({ desired, world }: ClusterView): string {
-  const old = new Set([...formerFrontendsWithMetadata(world), ...(world.former_members ?? [])]);
-  return joinWithAnd([...[...old].sort(compareAddresses), ...desired.hosts.map(({ address }) => address)]);
+  const formerAddresses = new Set([...formerFrontendsWithMetadata(world), ...(world.former_members ?? [])]);
+  const declaredAddresses = desired.hosts.map(({ address }) => address);
+  return joinWithAnd([...[...formerAddresses].sort(compareAddresses), ...declaredAddresses]);
 }
 
-function adviceForBlockedFounding(v: ClusterView): Advice {
-  const former = formerFrontendsWithMetadata(v.world);
-  const setAside: RemedyPhrase = {
-    text: 'stop the old FEs, rename their metadata folders',
-    remedies: former.map(host => ({ fix: 'move-data-aside', host, service: 'starrocks-fe' })),
-  };
-  if (former.length > 0)
+function adviceForRefusedBootstrap(view: ClusterView): Advice {
+  const formerFrontends = formerFrontendsWithMetadata(view.world);
+  if (formerFrontends.length > 0) {
+    const setMetadataAside: RemedyPhrase = {
+      text: 'stop the old FEs, rename their metadata folders',
+      remedies: formerFrontends.map(host => ({ fix: 'move-data-aside', host, service: 'starrocks-fe' })),
+    };
     return anyOf(
-      way`To move the cluster to new machines, ${revertKey('hosts', 'put the old machines back')} beside them as they were, and ${DEPLOY}. That commit has the hosts ${hostsOfFirstCommit(v)}. Then remove the old ones, and deploy again.`,
+      way`To move the cluster to new machines, ${revertKey('hosts', 'put the old machines back')} beside them as they were, and ${DEPLOY}. That commit has the hosts ${hostsOfFirstCommit(view)}. Then remove the old ones, and deploy again.`,
       'If the machines have only changed their addresses, or have copies of the old disks, this commit needs `recover`: see "All machines have new addresses" in the manual’s page "Recover a cluster at new addresses".',
-      way`To begin an empty cluster, ${setAside}, and ${DEPLOY}.`,
+      way`To begin an empty cluster, ${setMetadataAside}, and ${DEPLOY}.`,
     );
-  return anyOf(
-    'A new cluster could take over the machines of an existing one.',
-    hasUnreachedMachine(v)
-      ? reachAll(v, phrase`${DEPLOY} to all hosts`)
-      : anyOf(
-          way`${byHand('mount', 'mount their disks, or move old data away by hand')}, then ${DEPLOY} to all hosts.`,
-          adviceToFindMetadata(v),
-          adviceToRestoreCluster(v),
-        ),
-  );
+  }
+
+  const wayOut = hasUnreachedMachine(view)
+    ? adviceToReachAllMachines(view, phrase`${DEPLOY} to all hosts`)
+    : anyOf(
+        way`${byHand('mount', 'mount their disks, or move old data away by hand')}, then ${DEPLOY} to all hosts.`,
+        adviceToFindMetadata(view),
+        adviceToRestoreCluster(view),
+      );
+  return anyOf('A new cluster could take over the machines of an existing one.', wayOut);
 }
 
 /**
@@ -152,18 +156,20 @@ function adviceForBlockedFounding(v: ClusterView): Advice {
  * because of FEs that cluster.yaml does not know, the run first starts the followers and sees whether they elect a
  * leader.
  */
-export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecision | null {
-  if (!isMajorityLost(v)) return null;
-  const declared = new Quorum(
-    'machines',
-    quorumOf(v).voters.filter(({ node }) => node !== null),
-  );
+export function refuseIfMetadataMajorityLostRule(view: ClusterView): PlannerDecision | null {
+  if (!isMajorityLost(view)) return null;
+
+  const knownVoters = quorumOf(view).voters.filter(({ node }) => node !== null);
   const startsInThisRun = (node: FeNode): boolean =>
     canBeStarted(node) ||
-    node.key in v.progress.started_nodes ||
-    v.progress.redefined_nodes?.includes(node.key) === true;
-  if (declared.holdsWith('possible') && survivorsOf(v).filter(votesByMetadata).some(startsInThisRun)) return null;
-  return refuseIfAnyProblems([lostMajorityProblem(v)]);
+    node.key in view.progress.started_nodes ||
+    view.progress.redefined_nodes?.includes(node.key) === true;
+  const mayElectAfterStart =
+    new Quorum('machines', knownVoters).holdsWith('possible') &&
+    survivorsOf(view).filter(votesByMetadata).some(startsInThisRun);
+  if (mayElectAfterStart) return null;
+
+  return refuseIfAnyProblems([lostMajorityProblem(view)]);
 }
 
 /**
@@ -171,92 +177,101 @@ export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecisio
  * metadata and FEs whose address has changed are left out, because they need a leader to join. Observers do not vote
  * and start later.
  */
-export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
-  if (v.rows !== null) return null;
-  const leaving = leavingFollowersNeededForQuorum(v);
-  const stopped = [...v.frontends, ...leaving].filter(
+export function coldStartFollowersRule(view: ClusterView): PlannerDecision | null {
+  if (view.rows !== null) return null;
+
+  const stoppedFollowers = [...view.frontends, ...leavingFollowersNeededForQuorum(view)].filter(
     node =>
       node.state.data === 'current' && formerAddress(node) === null && votesByMetadata(node) && canBeStarted(node),
   );
-  const waiting =
-    pendingVersionChange(v)?.direction === 'upgrade' ? stopped.filter(node => turnOf(v, node) === 'wait') : [];
-  return (
-    refuseUpgradeByStart(v, waiting) ??
-    runStepsDecisionOrNull(
-      'start all followers together, because no leader answers',
-      stopped.filter(node => !waiting.includes(node)).flatMap(node => coldStartSteps(v, node)),
-    )
-  );
+
+  const isUpgrade = pendingVersionChange(view)?.direction === 'upgrade';
+  const heldBack = isUpgrade ? stoppedFollowers.filter(node => turnOf(view, node) === 'wait') : [];
+  const refusal = refuseUpgradeByStart(view, heldBack);
+  if (refusal !== null) return refusal;
+
+  const steps = stoppedFollowers.filter(node => !heldBack.includes(node)).flatMap(node => coldStartSteps(view, node));
+  return runStepsDecisionOrNull('start all followers together, because no leader answers', steps);
 }
 
-function coldStartSteps(v: ClusterView, node: FeNode): readonly Step[] {
+function coldStartSteps(view: ClusterView, node: FeNode): readonly Step[] {
   // Start with the old release: a cold start and a new release together would leave no way back.
-  if (nodeNeedsVersionChange(v, node) || v.leavingFrontends.includes(node))
-    return startWithOldContainerDefinition(v, node);
-  const operations = [...copyIfReleaseIsUnknown(v, node), ...moveDataAndComposeUpOperations(node)];
+  if (nodeNeedsVersionChange(view, node) || view.leavingFrontends.includes(node)) {
+    return startWithOldContainerDefinition(view, node);
+  }
+
+  const operations = [...copyMetadataIfReleaseIsUnknown(view, node), ...moveDataAndComposeUpOperations(node)];
   return [nodeStep(node, 'start', describeWhyNodeStarts(node), operations)];
 }
 
 /**
  * In an upgrade, no FE may get the new release before the BEs. A follower without a container could only start with the
  * new release, so it stays down. Refuses if the other followers cannot elect a leader.
- * @param waiting such followers
+ * @param heldBack such followers
  */
-function refuseUpgradeByStart(v: ClusterView, waiting: readonly FeNode[]): PlannerDecision | null {
-  const [[node], change] = [waiting, pendingVersionChange(v)];
+function refuseUpgradeByStart(view: ClusterView, heldBack: readonly FeNode[]): PlannerDecision | null {
+  const [node] = heldBack;
+  const change = pendingVersionChange(view);
   if (node === undefined || change === null) return null;
-  if (canElectLeaderWithout(v, [...waiting, ...allFrontends(v).filter(isCrashLooping)])) return null;
-  const message = `The quorum needs ${node.key}, which has no container. A new one would run ${v.desired.version} before the BEs do.`;
-  return refuseWithNodeProblem(
-    node,
-    'E_VERSION_AND_MORE',
-    message,
-    way`${setRelease(change.fromRelease)}, and ${DEPLOY} that first.`,
-  );
+
+  const crashing = allFrontends(view).filter(isCrashLooping);
+  if (canElectLeaderWithout(view, [...heldBack, ...crashing])) return null;
+
+  const message = `The quorum needs ${node.key}, which has no container. A new one would run ${view.desired.version} before the BEs do.`;
+  const advice = way`${setRelease(change.fromRelease)}, and ${DEPLOY} that first.`;
+  return refuseWithNodeProblem(node, 'E_VERSION_AND_MORE', message, advice);
 }
 
 /**
  * Without a container and a leader, nothing shows the FE's release. So its start may be an upgrade, which needs a way
  * back.
  */
-function copyIfReleaseIsUnknown(v: ClusterView, { container, host }: FeNode): Operation[] {
-  const change = container === null ? pendingVersionChange(v) : null;
-  return change === null
-    ? []
-    : [{ kind: 'copyMetadata', host: host.address, expected_digest: '', release: change.fromRelease }];
+function copyMetadataIfReleaseIsUnknown(view: ClusterView, { container, host }: FeNode): Operation[] {
+  if (container !== null) return [];
+
+  const change = pendingVersionChange(view);
+  if (change === null) return [];
+
+  return [{ kind: 'copyMetadata', host: host.address, expected_digest: '', release: change.fromRelease }];
 }
 
 /** Returns the followers that cluster.yaml no longer names, if the others cannot elect a leader without them. */
-function leavingFollowersNeededForQuorum(v: ClusterView): FeNode[] {
-  if (canElectLeaderWithout(v, [...v.leavingFrontends, ...v.frontends.filter(isCrashLooping)])) return [];
-  const voters = quorumOf(v).votersWith('possible');
-  return v.leavingFrontends.filter(node => node.container !== null && voters.some(voter => voter.node === node));
+function leavingFollowersNeededForQuorum(view: ClusterView): FeNode[] {
+  const crashing = view.frontends.filter(isCrashLooping);
+  if (canElectLeaderWithout(view, [...view.leavingFrontends, ...crashing])) return [];
+
+  const voters = quorumOf(view).votersWith('possible');
+  return view.leavingFrontends.filter(node => node.container !== null && voters.some(voter => voter.node === node));
 }
 
-export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
-  if (v.rows !== null) return null;
-  const started = v.frontends.filter(isRunningOrRestarting);
-  const why = v.world.cluster.known ? '' : v.world.cluster.reason;
-  if (started.length > 0) {
-    return waitUntil(v, 'fe_ready', 'a leader answers', started);
-  }
-  const message = wasNoFrontendAsked(v.world)
-    ? `No FE of ${v.desired.cluster} could be asked or started: none of the machines that were reached has one.`
-    : `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
-  const hint = hasUnreachedMachine(v)
-    ? reachAll(v, RUN_AGAIN)
-    : v.request.intent === 'converge'
-      ? anyOf(adviceToFindMetadata(v), DIAGNOSE, adviceToRestoreCluster(v))
-      : way`${DEPLOY}: that starts the FEs, or says which metadata is missing.`;
-  return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, hint)]);
+/** Waits for a leader while any FE runs, and refuses to go on if none does. */
+export function awaitLeaderRule(view: ClusterView): PlannerDecision | null {
+  if (view.rows !== null) return null;
+
+  const running = view.frontends.filter(isRunningOrRestarting);
+  if (running.length > 0) return waitUntil(view, 'fe_ready', 'a leader answers', running);
+
+  const { desired, world } = view;
+  const reason = world.cluster.known ? '' : world.cluster.reason;
+  const message = wasNoFrontendAsked(world)
+    ? `No FE of ${desired.cluster} could be asked or started: none of the machines that were reached has one.`
+    : `No FE of ${desired.cluster} answers, and none can be started: ${reason}.`;
+  return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, adviceForMissingLeader(view))]);
+}
+
+function adviceForMissingLeader(view: ClusterView): Advice {
+  if (hasUnreachedMachine(view)) return adviceToReachAllMachines(view, RUN_AGAIN);
+  if (view.request.intent === 'converge')
+    return anyOf(adviceToFindMetadata(view), DIAGNOSE, adviceToRestoreCluster(view));
+  return way`${DEPLOY}: that starts the FEs, or says which metadata is missing.`;
 }
 
 /** Waits for a leader only if tablet balancing is switched off. Otherwise the `rebalance` command has nothing to do. */
-export function awaitLeaderIfBalancingOffRule(v: ClusterView): PlannerDecision | null {
-  return isBalancingSuspended(v) ? awaitLeaderRule(v) : null;
+export function awaitLeaderIfBalancingOffRule(view: ClusterView): PlannerDecision | null {
+  return isBalancingSuspended(view) ? awaitLeaderRule(view) : null;
 }
 
 /** Waits for a leader only if an FE runs, because people may start BEs alone. */
-export function awaitLeaderIfFrontendRunsRule(v: ClusterView): PlannerDecision | null {
-  return v.frontends.some(isContainerRunning) ? awaitLeaderRule(v) : null;
+export function awaitLeaderIfFrontendRunsRule(view: ClusterView): PlannerDecision | null {
+  return view.frontends.some(isContainerRunning) ? awaitLeaderRule(view) : null;
 }

@@ -38,6 +38,8 @@ import { stopsWholeCluster } from './stop-gates.ts';
 /** A BE that has just started may fail a first try. */
 const MAX_TRIES = 3;
 
+const FE_SERVICE = 'starrocks-fe';
+
 /** StarRocks schedules jobs every 10 s, and a first task ends 25 s later. It tries to activate a view once a minute. */
 export const WAIT_FOR_LOADS = {
   kind: 'wait',
@@ -50,35 +52,48 @@ export const WAIT_FOR_LOADS = {
 } as const satisfies PlannerDecision;
 
 /** Returns the work on loads that must come before `next`, which the other rules have decided; null if there is none. */
-export function loadsRule(v: ClusterView, next: PlannerDecision): PlannerDecision | null {
-  const { intent, databasesToPause } = v.request;
-  if (v.world.loads === undefined || v.rows === null) return null;
-  if (intent === 'recover') return pauseForRecovery(v, next);
-  if (databasesToPause !== undefined) return pauseForBackup(v, databasesToPause);
-  if (next.kind === 'wave') return next.steps.some(mayHaltLoads) ? recordBeforeStop(v, next.steps) : null;
-  return next.kind === 'done' && resumesLoads(intent) ? resumeAndClose(v) : null;
+export function loadsRule(view: ClusterView, next: PlannerDecision): PlannerDecision | null {
+  if (view.world.loads === undefined || view.rows === null) return null;
+
+  const { intent, databasesToPause } = view.request;
+  if (intent === 'recover') return pauseForRecovery(view, next);
+  if (databasesToPause !== undefined) return pauseForBackup(view, databasesToPause);
+
+  if (next.kind === 'wave' && next.steps.some(mayHaltLoads)) return recordBeforeStop(view, next.steps);
+  if (next.kind === 'done' && resumesLoads(intent)) return resumeAndCloseRecord(view);
+  return null;
 }
 
 /** Returns the kinds that a run must list anew, and decide again, before it acts on this decision. */
-export function loadKindsToList(v: ClusterView, decision: PlannerDecision): readonly LoadKind[] {
-  const { world, request } = v;
+export function loadKindsToList(view: ClusterView, decision: PlannerDecision): readonly LoadKind[] {
+  const { world, request } = view;
   if (world.loads === undefined) return [];
+
+  const isEndOfRun = decision.kind === 'done';
+  if (isEndOfRun && request.intent === 'recover') return LOAD_KINDS;
+
   const steps = decision.kind === 'wave' ? decision.steps : [];
-  const routineLoadsAnd = (isWanted: (kind: LoadKind) => boolean) =>
-    LOAD_KINDS.filter(kind => kind === 'routine load' || isWanted(kind));
-  const isEnd = decision.kind === 'done';
-  if (isEnd && request.intent === 'recover') return LOAD_KINDS;
-  if (steps.some(step => mayHaltLoads(step) || step.action === 'raise'))
-    return routineLoadsAnd(kind => !isLoadKindListed(world, kind));
+  const endangersLoads = steps.some(step => mayHaltLoads(step) || step.action === 'raise');
+  if (endangersLoads) return routineLoadsAnd(kind => !isLoadKindListed(world, kind));
+
   const isAboutLoads = decision === WAIT_FOR_LOADS || steps.some(({ action }) => LOAD_ACTIONS.has(action));
-  if (!isAboutLoads && !(isEnd && resumesLoads(request.intent))) return [];
-  return routineLoadsAnd(kind => currentRecord(v).jobs.some(job => job.kind === kind));
+  const mayResumeNext = isEndOfRun && resumesLoads(request.intent);
+  if (!isAboutLoads && !mayResumeNext) return [];
+
+  return routineLoadsAnd(kind => currentRecord(view).jobs.some(job => job.kind === kind));
 }
 
-export const mayHaltLoads = ({ action, operations }: Step): boolean =>
-  ['drain', 'drop', 'forget', 'reboot', 'command'].includes(action) ||
-  (!['found', 'join', 'add', 'start'].includes(action) &&
-    operations.map(serviceStoppedBy).some(node => node !== null && !isProxyOrMonitoringService(node.service)));
+const routineLoadsAnd = (isWanted: (kind: LoadKind) => boolean): LoadKind[] =>
+  LOAD_KINDS.filter(kind => kind === 'routine load' || isWanted(kind));
+
+export function mayHaltLoads({ action, operations }: Step): boolean {
+  if (['drain', 'drop', 'forget', 'reboot', 'command'].includes(action)) return true;
+  if (['found', 'join', 'add', 'start'].includes(action)) return false;
+
+  return operations
+    .map(serviceStoppedBy)
+    .some(stopped => stopped !== null && !isProxyOrMonitoringService(stopped.service));
+}
 
 /** A run goes by what it has written, even if no machine took that: a full disk must not keep it from a repair. */
 const currentRecord = ({ progress, world }: ClusterView): LoadRecord => progress.load_record ?? loadRecordOf(world);
@@ -97,158 +112,211 @@ interface WatchedLoad {
   readonly isRecorded: boolean;
 }
 
+const isColdStart = ({ world }: ClusterView): boolean => world.loads?.is_cold_start === true;
+
 /** Returns the jobs that run, and the recorded jobs that a run may have halted. */
-function watchedLoads(v: ClusterView): WatchedLoad[] {
-  const { jobs } = currentRecord(v);
-  return listedLoads(v.world).flatMap(job => {
-    const entry = jobs.find(one => isSameLoad(one, job));
+function watchedLoads(view: ClusterView): WatchedLoad[] {
+  const recordedEntries = currentRecord(view).jobs;
+
+  return listedLoads(view.world).flatMap(job => {
+    const entry = recordedEntries.find(recorded => isSameLoad(recorded, job));
     const isRecorded = entry !== undefined;
-    if (isLoading(job) || (job.state === 'outage' && (isRecorded || v.world.loads?.is_cold_start === true)))
-      return { job, entry: entryOf(job), isRecorded };
-    return isRecorded && whoHalted(job, entry) !== 'others' ? { job, entry, isRecorded } : [];
+
+    const isInOurOutage = job.state === 'outage' && (isRecorded || isColdStart(view));
+    if (isLoading(job) || isInOurOutage) return { job, entry: entryOf(job), isRecorded };
+    if (isRecorded && whoHalted(job, entry) !== 'others') return { job, entry, isRecorded };
+    return [];
   });
 }
 
-const unlistedEntries = (v: ClusterView): RecordedLoad[] =>
-  currentRecord(v).jobs.filter(({ kind }) => !isLoadKindListed(v.world, kind));
+/** Returns the entries of the record whose kind of load this run has not listed. */
+const unlistedEntries = (view: ClusterView): RecordedLoad[] =>
+  currentRecord(view).jobs.filter(({ kind }) => !isLoadKindListed(view.world, kind));
 
-function recordBeforeStop(v: ClusterView, steps: readonly Step[]): PlannerDecision | null {
+/** Records the watched jobs. If the steps end the leadership, also records the cause of each pause. */
+function recordBeforeStop(view: ClusterView, steps: readonly Step[]): PlannerDecision | null {
   const operations = steps.flatMap(step => step.operations);
-  const leaderStopsAt = operations.findIndex(one => endsLeadership(v, one));
-  const isShutdown =
-    stopsWholeCluster(v.request) ||
-    operations.some((one, at) => at < leaderStopsAt && (serviceStoppedBy(one)?.service ?? FE) !== FE);
-  const losesReasons = isShutdown || leaderStopsAt >= 0;
-  const entries = watchedLoads(v).map(({ job, entry }) => {
-    if (job.kind !== 'routine load' || !(isLoading(job) || job.state === 'outage')) return entry;
+  const leaderStopIndex = operations.findIndex(operation => endsLeadership(view, operation));
+  const stopsLeader = leaderStopIndex >= 0;
+
+  const stopsOthersBeforeLeader = stopsLeader && operations.slice(0, leaderStopIndex).some(stopsOtherThanFrontend);
+  const isShutdown = stopsWholeCluster(view.request) || stopsOthersBeforeLeader;
+  const losesPauseReasons = isShutdown || stopsLeader;
+
+  const listed = watchedLoads(view).map(({ job, entry }) => {
+    const isInOutage = job.state === 'outage';
+    const shouldBeLoading = job.kind === 'routine load' && (isLoading(job) || isInOutage);
+    if (!shouldBeLoading) return entry;
+
     if (isShutdown) return entryOf(job, { cause: 'shutdown' });
-    return losesReasons && job.state === 'outage'
-      ? entryOf(job, { cause: 'outage', progress: job.source?.progress })
-      : entry;
+    if (losesPauseReasons && isInOutage) return entryOf(job, { cause: 'outage', progress: job.source?.progress });
+    return entry;
   });
+
   // Since an earlier run's shutdown, a person may have paused a job that this run cannot list.
-  const isOutdated = ({ pause }: RecordedLoad) =>
-    losesReasons && pause?.cause === 'shutdown' && v.progress.has_stopped_node !== true;
-  return watch(v, [...entries, ...unlistedEntries(v).map(one => (isOutdated(one) ? entryOf(one) : one))]);
+  const hasOutdatedCause = ({ pause }: RecordedLoad) =>
+    losesPauseReasons && pause?.cause === 'shutdown' && view.progress.has_stopped_node !== true;
+  const unlisted = unlistedEntries(view).map(entry => (hasOutdatedCause(entry) ? entryOf(entry) : entry));
+
+  return recordJobs(view, [...listed, ...unlisted]);
 }
 
-const FE = 'starrocks-fe';
+function stopsOtherThanFrontend(operation: Operation): boolean {
+  const stopped = serviceStoppedBy(operation);
+  return stopped !== null && stopped.service !== FE_SERVICE;
+}
 
 function endsLeadership({ rows }: ClusterView, operation: Operation): boolean {
   if (operation.kind === 'sql') return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
-  return serviceStoppedBy(operation)?.service === FE && operation.host === rows?.leader;
+  return serviceStoppedBy(operation)?.service === FE_SERVICE && operation.host === rows?.leader;
 }
 
-function resumeAndClose(v: ClusterView): PlannerDecision | null {
-  const watched = watchedLoads(v).filter(
-    ({ job, isRecorded }) => isRecorded || (v.world.loads?.is_cold_start === true && isPending(v, job)),
+/** Ends a run, one decision at a time: completes the record, resumes the jobs, waits for them, and closes the record. */
+function resumeAndCloseRecord(view: ClusterView): PlannerDecision | null {
+  const watched = watchedLoads(view).filter(
+    ({ job, isRecorded }) => isRecorded || (isColdStart(view) && isPending(view, job)),
   );
-  const unlisted = unlistedEntries(v);
-  if (watched.some(({ isRecorded }) => !isRecorded))
-    return watch(v, [...watched.map(({ entry }) => entry), ...unlisted]);
-  const halted = watched.flatMap(({ job, entry }) =>
-    whoHalted(job, entry) === 'run' && !isAccepted(v, job) ? job : [],
-  );
-  const due = halted.filter(job => mayTry(v, job));
-  if (due.length > 0)
-    return loadWave('unpause', `an outage or a backup has paused ${loadNames(due)}`, [
-      { kind: 'sql', statement: { kind: 'resumeLoads', jobs: due } },
+  const unlisted = unlistedEntries(view);
+
+  const isRecordComplete = watched.every(({ isRecorded }) => isRecorded);
+  if (!isRecordComplete) return recordJobs(view, [...watched.map(({ entry }) => entry), ...unlisted]);
+
+  const haltedJobs = watched
+    .filter(({ job, entry }) => whoHalted(job, entry) === 'run' && !isAcceptedAsHalted(view, job))
+    .map(({ job }) => job);
+  const jobsToResume = haltedJobs.filter(job => mayTryStatement(view, job));
+  if (jobsToResume.length > 0) {
+    return loadWave('unpause', `an outage or a backup has paused ${loadNames(jobsToResume)}`, [
+      { kind: 'sql', statement: { kind: 'resumeLoads', jobs: jobsToResume } },
     ]);
-  if ((watched.some(({ job }) => mayRunSoon(v, job)) || unlisted.length > 0) && mayWait(v)) return WAIT_FOR_LOADS;
+  }
+
+  const isWorthWaiting = watched.some(({ job }) => mayRunSoon(view, job)) || unlisted.length > 0;
+  if (isWorthWaiting && mayWaitForLoads(view)) return WAIT_FOR_LOADS;
+
   // A load may still halt for as long as a BE is down, so the run that starts this BE needs the record.
-  const isWhole =
-    v.rows?.backends.every(isShownAlive) && !allBackends(v).some(node => node.row !== null && isDown(node));
-  const open = isWhole ? [] : watched.filter(({ job }) => isLoading(job) || halted.includes(job));
-  const left = watched.flatMap(({ job }) => (isLoading(job) ? [] : job));
-  const reason = left.length === 0 ? 'no load is left to resume' : `a person must decide on ${loadNames(left)}`;
-  return writeRecord(v, 'unwatch', reason, { jobs: [...open.map(({ entry }) => entry), ...unlisted] });
+  const stillWatched = areAllBackendsUp(view)
+    ? []
+    : watched.filter(({ job }) => isLoading(job) || haltedJobs.includes(job));
+  const idleJobs = watched.map(({ job }) => job).filter(job => !isLoading(job));
+  const reason = idleJobs.length === 0 ? 'no load is left to resume' : `a person must decide on ${loadNames(idleJobs)}`;
+  return writeRecord(view, 'unwatch', reason, { jobs: [...stillWatched.map(({ entry }) => entry), ...unlisted] });
+}
+
+function areAllBackendsUp(view: ClusterView): boolean {
+  if (view.rows === null || !view.rows.backends.every(isShownAlive)) return false;
+  return !allBackends(view).some(node => node.row !== null && isDown(node));
 }
 
 /** Whether the run has yet to resume this job, or to wait for it. */
-const isPending = (v: ClusterView, job: LoadJob): boolean =>
-  job.state === 'outage' ? mayTry(v, job) && !isAccepted(v, job) : job.state === 'starting' && mayWait(v);
+function isPending(view: ClusterView, job: LoadJob): boolean {
+  if (job.state === 'outage') return mayTryStatement(view, job) && !isAcceptedAsHalted(view, job);
+  return job.state === 'starting' && mayWaitForLoads(view);
+}
 
 function mayRunSoon({ progress }: ClusterView, { id, kind, state, source }: LoadJob): boolean {
   if (kind === 'materialized view') return state === 'failed' && Object.keys(progress.started_nodes).length > 0;
+
   // StarRocks shows a resumed job as running before its first task, which may pause it again.
   const awaitsFirstTask = source?.was_idle === false && progress.load_statements?.[id]?.progress === source.progress;
   return state === 'starting' || (state === 'running' && awaitsFirstTask);
 }
 
-const mayWait = ({ world, progress }: ClusterView): boolean =>
+const mayWaitForLoads = ({ world, progress }: ClusterView): boolean =>
   canListLoads(world) && progress.abandoned_waits_and_tools?.includes(WAIT_FOR_LOADS.reason) !== true;
 
 const triesOf = ({ progress }: ClusterView, { id }: LoadJob): number => progress.load_statements?.[id]?.tries ?? 0;
 
-const mayTry = (v: ClusterView, job: LoadJob): boolean =>
-  triesOf(v, job) < MAX_TRIES && job.statement_error?.is_permanent !== true;
+/** Whether the run may send another statement that pauses or resumes the job. */
+const mayTryStatement = (view: ClusterView, job: LoadJob): boolean =>
+  triesOf(view, job) < MAX_TRIES && job.statement_error?.is_permanent !== true;
 
-const isAccepted = ({ desired }: ClusterView, { name }: LoadJob): boolean =>
+/** Whether `accept_warnings` of cluster.yaml names the job. */
+const isAcceptedAsHalted = ({ desired }: ClusterView, { name }: LoadJob): boolean =>
   acceptedLoadNames(desired.accept_warnings ?? []).includes(name);
 
 /** Records the intention, pauses the jobs, and records where they have paused. No run would resume an accepted job. */
-function pauseForBackup(v: ClusterView, databases: readonly string[]): PlannerDecision | null {
-  const chosen = listedLoads(v.world).filter(
-    job => databases.includes(job.source?.database ?? '') && !isAccepted(v, job),
+function pauseForBackup(view: ClusterView, databases: readonly string[]): PlannerDecision | null {
+  const chosenJobs = listedLoads(view.world).filter(
+    job => databases.includes(job.source?.database ?? '') && !isAcceptedAsHalted(view, job),
   );
-  const due = chosen.filter(job => isLoading(job) && mayTry(v, job));
-  const entries = watchedLoads(v).map(({ job, entry }) => {
-    if (due.includes(job)) return entryOf(job, { cause: 'backup' });
-    const isPausedNow = job.state === 'by-hand' && triesOf(v, job) > 0 && job.statement_error === undefined;
-    return isPausedNow ? entryOf(job, { cause: 'backup', progress: job.source?.progress }) : entry;
+  const jobsToPause = chosenJobs.filter(job => isLoading(job) && mayTryStatement(view, job));
+
+  const entries = watchedLoads(view).map(({ job, entry }) => {
+    if (jobsToPause.includes(job)) return entryOf(job, { cause: 'backup' });
+
+    const wasPausedByThisRun = job.state === 'by-hand' && triesOf(view, job) > 0 && job.statement_error === undefined;
+    return wasPausedByThisRun ? entryOf(job, { cause: 'backup', progress: job.source?.progress }) : entry;
   });
-  const isOnDisk = loadRecordOf(v.world).revision === currentRecord(v).revision;
-  return (
-    watch(v, [...entries, ...unlistedEntries(v)]) ?? pause(isOnDisk ? due : [], 'the backup needs the exact offsets of')
-  );
+  const recordUpdate = recordJobs(view, [...entries, ...unlistedEntries(view)]);
+  if (recordUpdate !== null) return recordUpdate;
+
+  const isRecordOnDisk = loadRecordOf(view.world).revision === currentRecord(view).revision;
+  return isRecordOnDisk ? pauseJobs(jobsToPause, 'the backup needs the exact offsets of') : null;
 }
 
 /**
  * A recovery resumes nothing, and empties the record, so that no later run does. A job with outdated offsets would load
  * its messages again as soon as the FE takes writes, and overwrite the right offsets in Kafka.
  */
-function pauseForRecovery(v: ClusterView, next: PlannerDecision): PlannerDecision | null {
-  if (next.kind === 'done') return writeRecord(v, 'unwatch', 'the recovery has ended', { raised_tables: [] });
+function pauseForRecovery(view: ClusterView, next: PlannerDecision): PlannerDecision | null {
+  if (next.kind === 'done') return writeRecord(view, 'unwatch', 'the recovery has ended', { raised_tables: [] });
   if (next.kind !== 'wave') return null;
-  const jobs = listedLoads(v.world);
-  const raised = next.steps
-    .flatMap(({ operations }) => operations)
-    .flatMap(one => (one.kind === 'sql' && one.statement.kind === 'raiseVersions' ? one.statement.partitions : []))
-    .map(qualifiedTableName)
-    .filter(table => !isLoadKindListed(v.world, 'routine load') || jobs.some(job => hasOutdatedOffsets(job, [table])));
-  const raised_tables = [...new Set([...currentRecord(v).raised_tables, ...raised])];
-  const due = jobs.filter(job => isLoading(job) && hasOutdatedOffsets(job, raised_tables) && mayTry(v, job));
-  return (
-    writeRecord(v, 'watch', 'their offsets may be older than their rows', { jobs: [], raised_tables }) ??
-    pause(due, 'rows would load twice through')
+
+  const jobs = listedLoads(view.world);
+  const mayHaveOutdatedJob = (table: string) =>
+    !isLoadKindListed(view.world, 'routine load') || jobs.some(job => hasOutdatedOffsets(job, [table]));
+  const newlyRaised = tablesRaisedBy(next.steps).filter(mayHaveOutdatedJob);
+  const raised_tables = [...new Set([...currentRecord(view).raised_tables, ...newlyRaised])];
+
+  const reason = 'their offsets may be older than their rows';
+  const recordUpdate = writeRecord(view, 'watch', reason, { jobs: [], raised_tables });
+  if (recordUpdate !== null) return recordUpdate;
+
+  const outdatedJobs = jobs.filter(
+    job => isLoading(job) && hasOutdatedOffsets(job, raised_tables) && mayTryStatement(view, job),
   );
+  return pauseJobs(outdatedJobs, 'rows would load twice through');
 }
 
-const pause = (jobs: readonly LoadJob[], reason: string): PlannerDecision | null =>
-  jobs.length === 0
-    ? null
-    : loadWave('pause', `${reason} ${loadNames(jobs)}`, [{ kind: 'sql', statement: { kind: 'pauseLoads', jobs } }]);
+/** Names the table of each partition whose version these steps raise. */
+function tablesRaisedBy(steps: readonly Step[]): string[] {
+  const operations = steps.flatMap(step => step.operations);
+  const partitions = operations.flatMap(operation =>
+    operation.kind === 'sql' && operation.statement.kind === 'raiseVersions' ? operation.statement.partitions : [],
+  );
+  return partitions.map(qualifiedTableName);
+}
 
-const watch = (v: ClusterView, jobs: readonly RecordedLoad[]): PlannerDecision | null =>
-  writeRecord(v, 'watch', `${loadNames(jobs) || 'no load'} must run afterwards`, { jobs });
+/** @param reason a clause that the names of the jobs complete */
+function pauseJobs(jobs: readonly LoadJob[], reason: string): PlannerDecision | null {
+  if (jobs.length === 0) return null;
+  return loadWave('pause', `${reason} ${loadNames(jobs)}`, [{ kind: 'sql', statement: { kind: 'pauseLoads', jobs } }]);
+}
 
+const recordJobs = (view: ClusterView, jobs: readonly RecordedLoad[]): PlannerDecision | null =>
+  writeRecord(view, 'watch', `${loadNames(jobs) || 'no load'} must run afterwards`, { jobs });
+
+/** Returns a text by which two records compare, whatever their revisions and the order of their jobs. */
 const contentOf = ({ jobs, raised_tables }: LoadRecord): string =>
   JSON.stringify([jobs.map(job => JSON.stringify(job)).sort(), raised_tables]);
 
 /** Returns the step that changes the record on every FE machine that answers; null if the record would stay the same. */
 function writeRecord(
-  v: ClusterView,
+  view: ClusterView,
   action: 'watch' | 'unwatch',
   reason: string,
   change: Partial<LoadRecord>,
 ): PlannerDecision | null {
-  const before = currentRecord(v);
-  const record = { ...before, ...change, revision: before.revision + 1 };
-  if (contentOf(record) === contentOf(before)) return null;
-  const operations = allFrontends(v).flatMap(({ host, machine, row }): Operation[] => {
+  const oldRecord = currentRecord(view);
+  const newRecord = { ...oldRecord, ...change, revision: oldRecord.revision + 1 };
+  if (contentOf(newRecord) === contentOf(oldRecord)) return null;
+
+  const operations = allFrontends(view).flatMap(({ host, machine, row }): Operation[] => {
     if (machine === null || row === null) return [];
+
     const owner = { cluster_id: row.cluster_id, fe_name: row.name };
-    return [{ kind: 'writeLoads', host: host.address, record: { ...record, format: 2, ...owner } }];
+    return [{ kind: 'writeLoads', host: host.address, record: { ...newRecord, format: 2, ...owner } }];
   });
   return operations.length === 0 ? null : loadWave(action, reason, operations);
 }
