@@ -25,16 +25,19 @@ import { postponeChanges, type Rule } from './rule.ts';
  */
 
 /** Describes what is unavailable while the node is down; null if other nodes take over. */
-export function describeOutageOfRestart(v: ClusterView, node: FeNode | BeNode): string | null {
-  if (isFrontend(node)) return node.service.role === 'follower' ? describeOutageIfFollowerStops(v) : null;
-  if (isComputeNode(node)) return isOnlyComputeNode(v, node) ? 'all data: no other compute node can read it' : null;
-  const replicas = v.desired.default_replication_num;
-  return maxBackendsDown(replicas) === 0 && !holdsNoTablets(node) ? describeUnavailableData([node], replicas) : null;
+export function describeOutageOfRestart(view: ClusterView, node: FeNode | BeNode): string | null {
+  if (isFrontend(node)) return node.service.role === 'follower' ? describeOutageIfFollowerStops(view) : null;
+  if (isComputeNode(node)) return isOnlyComputeNode(view, node) ? 'all data: no other compute node can read it' : null;
+
+  const replicas = view.desired.default_replication_num;
+  const isDataUnavailable = maxBackendsDown(replicas) === 0 && !holdsNoTablets(node);
+  return isDataUnavailable ? describeUnavailableData([node], replicas) : null;
 }
 
 /** A plan warns of tables with one replica, which are unavailable during a BE's restart. Names them if it could not. */
 const unannouncedSingleReplicas = memoize(({ progress, world: { table_replication } }: ClusterView): string | null => {
   if (progress.was_planned_without_tables !== true || !table_replication.known) return null;
+
   const tables = tablesWithAtMostReplicas(table_replication.value, 1);
   return tables.length === 0 ? null : `tables with one replica: ${abbreviateList(tables, 3)}`;
 });
@@ -42,8 +45,8 @@ const unannouncedSingleReplicas = memoize(({ progress, world: { table_replicatio
 export const OUTAGE_WITHOUT_MAJORITY = 'the whole cluster: without this FE no quorum of followers remains';
 
 /** Names the outage while one voting follower is away; null if the others are a majority. */
-export const describeOutageIfFollowerStops = (v: ClusterView): string | null =>
-  canSpareOneOf(quorumOf(v).voters.length) ? null : OUTAGE_WITHOUT_MAJORITY;
+export const describeOutageIfFollowerStops = (view: ClusterView): string | null =>
+  canSpareOneOf(quorumOf(view).voters.length) ? null : OUTAGE_WITHOUT_MAJORITY;
 
 export const describeUnavailableData = (nodes: readonly BeNode[], replicas: number): string =>
   `the data on ${nodes.map(node => node.key).join(', ')}: each tablet has only ${plural(replicas, 'replica')}`;
@@ -52,10 +55,11 @@ export const describeUnavailableData = (nodes: readonly BeNode[], replicas: numb
  * Names the single-replica tables that are unavailable while this BE's data moves; null if there are none. The BE stays
  * down until the last files are copied, which takes much longer than a restart.
  */
-function outageOfMove({ world }: ClusterView, { service, machine }: ClusterNode): string | null {
+function describeOutageOfMove({ world }: ClusterView, { service, machine }: ClusterNode): string | null {
   if (service.kind !== 'be' || pendingDataMoves(service, machine).length === 0) return null;
+
   const outage = 'tables with one replica, while its data moves';
-  const tables = mapKnown(world.table_replication, all => tablesWithAtMostReplicas(all, 1));
+  const tables = mapKnown(world.table_replication, allTables => tablesWithAtMostReplicas(allTables, 1));
   if (!tables.known) return `${outage}: it is unknown whether there are any (${tables.reason})`;
   return tables.value.length === 0 ? null : `${outage}: ${abbreviateList(tables.value, 3)}`;
 }
@@ -67,38 +71,46 @@ export interface ForbiddenOutage {
 }
 
 /** Returns the outage of a node's restart if cluster.yaml does not allow it, or the plan has not announced it. */
-function forbiddenOutage(v: ClusterView, node: FeNode | BeNode): ForbiddenOutage | null {
-  const ofRestart = describeOutageOfRestart(v, node);
-  const of = ofRestart ?? outageOfMove(v, node);
-  if (of !== null)
-    return v.desired.allow_outage ? null : { of, advice: ofRestart === null ? MOVE_ADVICE : OUTAGE_ADVICE };
-  const unannounced = isFrontend(node) || holdsNoTablets(node) ? null : unannouncedSingleReplicas(v);
-  return unannounced === null ? null : { of: unannounced, advice: PLAN_AGAIN };
+function forbiddenOutage(view: ClusterView, node: FeNode | BeNode): ForbiddenOutage | null {
+  const { allow_outage } = view.desired;
+
+  const restartOutage = describeOutageOfRestart(view, node);
+  if (restartOutage !== null) return allow_outage ? null : { of: restartOutage, advice: OUTAGE_ADVICE };
+
+  const moveOutage = describeOutageOfMove(view, node);
+  if (moveOutage !== null) return allow_outage ? null : { of: moveOutage, advice: MOVE_ADVICE };
+
+  if (isFrontend(node) || holdsNoTablets(node)) return null;
+  const unannouncedOutage = unannouncedSingleReplicas(view);
+  return unannouncedOutage === null ? null : { of: unannouncedOutage, advice: PLAN_AGAIN };
 }
 
 /** Returns the nodes that must not restart, each with its outage. */
-export const nodesWhoseRestartCausesOutage = memoize((v: ClusterView): ReadonlyMap<ClusterNode, ForbiddenOutage> => {
-  if ((v.desired.allow_outage && unannouncedSingleReplicas(v) === null) || v.rows === null) return new Map();
-  return new Map(
-    [...v.frontends, ...v.backends].flatMap(node => {
-      const outage = isDown(node) ? null : forbiddenOutage(v, node);
-      return outage === null ? [] : [[node, outage] as const];
-    }),
-  );
+export const nodesWhoseRestartCausesOutage = memoize((view: ClusterView): ReadonlyMap<ClusterNode, ForbiddenOutage> => {
+  const isEveryOutageAllowed = view.desired.allow_outage && unannouncedSingleReplicas(view) === null;
+  if (isEveryOutageAllowed || view.rows === null) return new Map();
+
+  const outagesByNode = new Map<ClusterNode, ForbiddenOutage>();
+  for (const node of [...view.frontends, ...view.backends]) {
+    const outage = isDown(node) ? null : forbiddenOutage(view, node);
+    if (outage !== null) outagesByNode.set(node, outage);
+  }
+  return outagesByNode;
 });
 
 /** Returns the rule that postpones each of these nodes whose restart would cause a forbidden outage. */
-export const postponeRestartsCausingOutage =
-  (nodes: readonly ClusterNode[]): Rule =>
-  v => {
-    const waiting = nodes.flatMap(node => {
-      const outage = nodesWhoseRestartCausesOutage(v).get(node);
+export function postponeRestartsCausingOutage(nodes: readonly ClusterNode[]): Rule {
+  return view => {
+    const problems = nodes.flatMap(node => {
+      const outage = nodesWhoseRestartCausesOutage(view).get(node);
       if (outage === undefined) return [];
-      const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage.of}.`;
-      return stopProblem(node, 'E_OUTAGE', what, outage.advice);
+
+      const message = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage.of}.`;
+      return stopProblem(node, 'E_OUTAGE', message, outage.advice);
     });
-    return waiting.length === 0 ? null : postponeChanges(waiting);
+    return problems.length === 0 ? null : postponeChanges(problems);
   };
+}
 
 export const ALLOW_OUTAGE = yamlLine('allow_outage', true);
 

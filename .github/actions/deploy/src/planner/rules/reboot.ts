@@ -1,4 +1,3 @@
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { anyOf, command, manualWay, singleWay, way, worded } from '#compiler/health/way-out.ts';
 import {
   allBackends,
@@ -21,11 +20,11 @@ import {
   isRunningOrRestarting,
   lacksData,
 } from '../world/node-state.ts';
-import { withGracefulExit } from '../world/operation.ts';
+import { type Operation, withGracefulExit } from '../world/operation.ts';
 import { backendsNounOf } from '../world/placement.ts';
 import { quorumOf } from '../world/quorum.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
-import { type PlannerDecision, REQUESTED_REASON, type Step } from '../world/step.ts';
+import { type PlannerDecision, REQUESTED_REASON } from '../world/step.ts';
 import { blacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { dataMissingProblem } from './lost-disks.ts';
@@ -38,257 +37,311 @@ import { gatesToStop } from './stop-gates.ts';
 import { awaitReplicasBeforeStop, waitOrPostpone } from './wait-or-postpone.ts';
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
-const wasCutOff = (v: ClusterView): boolean =>
-  selectedMachines(v).some(({ machine }) => machine.reboot_phase === 'due' || machine.reboot_phase === 'back');
+const wasRebootInterrupted = (view: ClusterView): boolean =>
+  selectedMachines(view).some(({ machine }) => machine.reboot_phase === 'due' || machine.reboot_phase === 'back');
+
+const hasMarkedMachines = ({ progress }: ClusterView): boolean => progress.hosts_prepared_for_reboot !== undefined;
+
+const hasRunCommandOn = ({ progress }: ClusterView, address: string): boolean =>
+  progress.hosts_prepared_for_reboot?.includes(address) === true;
+
+const isDue = ({ machine }: ReachedMachine): boolean => machine.reboot_phase === 'due';
 
 /** The machines that this run has still to reboot. */
-function toReboot(v: ClusterView): ReachedMachine[] {
-  const all = selectedMachines(v);
-  if (v.progress.hosts_prepared_for_reboot !== undefined)
-    return all.filter(({ machine }) => machine.reboot_phase === 'due');
-  return wasCutOff(v)
-    ? all.filter(({ machine }) => machine.reboot_phase === undefined || machine.reboot_phase === 'due')
-    : all;
+function machinesToReboot(view: ClusterView): ReachedMachine[] {
+  const machines = selectedMachines(view);
+  if (hasMarkedMachines(view)) return machines.filter(isDue);
+  if (!wasRebootInterrupted(view)) return machines;
+
+  return machines.filter(({ machine }) => machine.reboot_phase === undefined || machine.reboot_phase === 'due');
 }
 
+/** Returns those of the nodes that are on this machine and have a row. */
+const membersOn = <Node extends ClusterNode>(address: string, nodes: readonly Node[]): Node[] =>
+  nodes.filter(node => node.host.address === address && node.row !== null);
+
 /** Refuses a reboot that would fail on one of the machines, before any node stops. */
-export function refuseRebootRule(v: ClusterView): PlannerDecision | null {
+export function refuseRebootRule(view: ClusterView): PlannerDecision | null {
   return refuseIfAnyProblems([
-    ...inMaintenance(v),
-    ...ownMachine(v),
-    ...selectedMachines(v).flatMap(one => [
-      ...rebootRightsProblems(one),
-      ...madeByHand(v, one),
-      ...withoutData(v, one),
+    ...maintenanceProblems(view),
+    ...ownMachine(view),
+    ...selectedMachines(view).flatMap(machine => [
+      ...rebootRightsProblems(machine),
+      ...handMadeNodeProblems(view, machine),
+      ...missingDataProblems(view, machine),
     ]),
   ]);
 }
 
-const inMaintenance = (v: ClusterView): Refusal[] =>
-  v.desired.hosts
-    .filter(host => host.maintenance && v.request.hosts?.has(host.address) === true)
-    .map(({ address }) =>
-      planProblem(
-        'E_MAINTENANCE',
-        address,
-        `${address} is in maintenance, so no run touches it.`,
-        anyOf(
-          manualWay('Reboot it by hand,'),
-          singleWay(
-            { edit: 'set', key: 'maintenance', value: false },
-            'or take `maintenance: true` out of cluster.yaml first.',
-          ),
-        ),
+function maintenanceProblems({ desired, request }: ClusterView): Refusal[] {
+  const namedHosts = desired.hosts.filter(host => host.maintenance && request.hosts?.has(host.address) === true);
+
+  return namedHosts.map(({ address }) => {
+    const advice = anyOf(
+      manualWay('Reboot it by hand,'),
+      singleWay(
+        { edit: 'set', key: 'maintenance', value: false },
+        'or take `maintenance: true` out of cluster.yaml first.',
       ),
     );
+    return planProblem('E_MAINTENANCE', address, `${address} is in maintenance, so no run touches it.`, advice);
+  });
+}
 
 /** Refuses to reboot the machine that this run executes on: the run would end before it could start the nodes again. */
-function ownMachine(v: ClusterView): Refusal[] {
-  const all = toReboot(v);
-  const others = all.filter(({ machine }) => machine.is_runner_machine !== true).map(({ host }) => host.address);
-  return all
-    .filter(({ machine }) => machine.is_runner_machine === true)
-    .map(({ host: { address } }) =>
-      planProblem(
-        'E_OWN_MACHINE',
-        address,
-        `This run works on ${address} itself: a reboot would end it, and the nodes there would stay down.`,
-        way`${worded({ run: 'reboot', host: address }, `reboot ${address}`)} from another machine.${others.length === 0 ? '' : ` From here, reboot the others: \`--hosts ${others.join(',')}\`.`}`,
-      ),
-    );
+function ownMachine(view: ClusterView): Refusal[] {
+  const machines = machinesToReboot(view);
+  const ownMachines = machines.filter(({ machine }) => machine.is_runner_machine === true);
+  const otherAddresses = machines
+    .filter(({ machine }) => machine.is_runner_machine !== true)
+    .map(({ host }) => host.address);
+
+  return ownMachines.map(({ host: { address } }) => {
+    const message = `This run works on ${address} itself: a reboot would end it, and the nodes there would stay down.`;
+    const rebootIt = worded({ run: 'reboot', host: address }, `reboot ${address}`);
+    const rebootOthers =
+      otherAddresses.length === 0 ? '' : ` From here, reboot the others: \`--hosts ${otherAddresses.join(',')}\`.`;
+    return planProblem('E_OWN_MACHINE', address, message, way`${rebootIt} from another machine.${rebootOthers}`);
+  });
 }
 
 function rebootRightsProblems({ host: { address, ssh } }: ReachedMachine): Refusal[] {
   if (ssh.sudo || ssh.user === 'root') return [];
-  return [
-    planProblem(
-      'E_REBOOT_RIGHTS',
-      address,
-      `The user ${ssh.user} may not reboot ${address}.`,
-      anyOf(
-        singleWay({ edit: 'set', key: 'ssh.user', value: 'root' }, 'Log in as root,'),
-        way`or set ${USE_SUDO} in cluster.yaml.`,
-      ),
-    ),
-  ];
+
+  const advice = anyOf(
+    singleWay({ edit: 'set', key: 'ssh.user', value: 'root' }, 'Log in as root,'),
+    way`or set ${USE_SUDO} in cluster.yaml.`,
+  );
+  return [planProblem('E_REBOOT_RIGHTS', address, `The user ${ssh.user} may not reboot ${address}.`, advice)];
 }
 
 /** Refuses to reboot a machine with a node that this tool did not start, and so cannot stop cleanly first. */
-const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Refusal[] =>
-  [...allFrontends(v), ...allBackends(v)]
-    .filter(node => node.host.address === address && node.row !== null && node.container === null && !isDown(node))
-    .map(node =>
-      planProblem(
-        'E_FOREIGN_STARROCKS',
-        address,
-        `${node.service.name} on ${address} runs, but this tool did not start it, so it cannot stop it before the reboot.`,
-        way`Take it over first: ${command('adopt')}.`,
-      ),
-    );
+function handMadeNodeProblems(view: ClusterView, { host: { address } }: ReachedMachine): Refusal[] {
+  const members = membersOn(address, [...allFrontends(view), ...allBackends(view)]);
+  const handMade = members.filter(node => node.container === null && !isDown(node));
+
+  return handMade.map(node =>
+    planProblem(
+      'E_FOREIGN_STARROCKS',
+      address,
+      `${node.service.name} on ${address} runs, but this tool did not start it, so it cannot stop it before the reboot.`,
+      way`Take it over first: ${command('adopt')}.`,
+    ),
+  );
+}
 
 /**
  * Refuses to reboot a machine with a node whose data is missing. Its disk may only be unmounted, and an FE would then
  * copy all metadata to the root disk.
  */
-const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Refusal[] =>
-  [
-    ...v.frontends.filter(node => isFrontendWithoutMetadata(node) && clusterIdOf(node) !== null && isDown(node)),
-    ...v.backends.filter(node => node.isSelectedForRun && lacksData(node)),
-  ]
-    .filter(node => node.host.address === address)
-    .map(dataMissingProblem);
+function missingDataProblems(view: ClusterView, { host: { address } }: ReachedMachine): Refusal[] {
+  const frontends = view.frontends.filter(
+    node => isFrontendWithoutMetadata(node) && clusterIdOf(node) !== null && isDown(node),
+  );
+  const backends = view.backends.filter(node => node.isSelectedForRun && lacksData(node));
+
+  return [...frontends, ...backends].filter(node => node.host.address === address).map(dataMissingProblem);
+}
 
 /**
  * Marks each machine as due before the first one reboots. If this run is killed, the next run reads the marks and
  * reboots only the remaining machines.
  */
-export function markMachinesForRebootRule(v: ClusterView): PlannerDecision | null {
-  if (v.progress.hosts_prepared_for_reboot !== undefined) return null;
-  const isCutOff = wasCutOff(v);
-  const step = ({ address: host }: CompiledHost) =>
-    machineStep(host, 'track', isCutOff ? 'an interrupted run has left it' : REQUESTED_REASON, [
-      { kind: 'planReboot', host },
-    ]);
-  return runStepsDecisionOrNull(
-    'save which machines are to reboot',
-    toReboot(v).map(({ host }) => step(host)),
+export function markMachinesForRebootRule(view: ClusterView): PlannerDecision | null {
+  if (hasMarkedMachines(view)) return null;
+
+  const reason = wasRebootInterrupted(view) ? 'an interrupted run has left it' : REQUESTED_REASON;
+  const steps = machinesToReboot(view).map(({ host: { address } }) =>
+    machineStep(address, 'track', reason, [{ kind: 'planReboot', host: address }]),
   );
+  return runStepsDecisionOrNull('save which machines are to reboot', steps);
 }
 
 /** The machine that reboots next, if one is left. */
-function nextDue(v: ClusterView): ReachedMachine | undefined {
-  const due = selectedMachines(v).filter(({ machine }) => machine.reboot_phase === 'due');
-  return due.toSorted((a, b) => rank(v, a) - rank(v, b))[0];
+function nextMachineToReboot(view: ClusterView): ReachedMachine | undefined {
+  const dueMachines = selectedMachines(view).filter(isDue);
+  return dueMachines.toSorted((a, b) => rebootOrder(view, a) - rebootOrder(view, b))[0];
+}
+
+/**
+ * Returns a machine's place in the reboot order, lowest first: machines with a node that is down, then those where the
+ * user's `before` command has already run, then those without a follower, then the rest. The leader's machine is last.
+ */
+function rebootOrder(view: ClusterView, { host: { address } }: ReachedMachine): number {
+  if (view.rows?.leader === address) return 3;
+
+  const members = membersOn(address, [...allFrontends(view), ...allBackends(view)]);
+  if (members.some(isDown)) return -2;
+  if (hasRunCommandOn(view, address)) return -1;
+
+  const hasFollower = members.some(({ row }) => row !== null && 'role' in row && row.role !== 'OBSERVER');
+  return hasFollower ? 1 : 0;
 }
 
 /**
  * Starts the nodes of rebooted machines, because Docker does not start containers that were stopped on purpose. Nodes
  * of the machine that reboots next stay down, unless the cluster has no leader without them.
  */
-function startRebooted(v: ClusterView, title: string, nodes: readonly ClusterNode[]): PlannerDecision | null {
-  const next = v.rows === null ? undefined : nextDue(v)?.host;
-  const stopped = nodes.filter(node => node.isSelectedForRun && node.state.process === 'stopped' && node.host !== next);
-  return runStepsDecisionOrNull(
-    title,
-    stopped.map(node => startContainerStep(v, node)),
+function startRebootedNodes(view: ClusterView, title: string, nodes: readonly ClusterNode[]): PlannerDecision | null {
+  const hostThatStaysDown = view.rows === null ? undefined : nextMachineToReboot(view)?.host;
+  const stopped = nodes.filter(
+    node => node.isSelectedForRun && node.state.process === 'stopped' && node.host !== hostThatStaysDown,
   );
+
+  const steps = stopped.map(node => startContainerStep(view, node));
+  return runStepsDecisionOrNull(title, steps);
 }
 
-export const startRebootedFrontendsRule = (v: ClusterView): PlannerDecision | null =>
-  startRebooted(v, 'start FEs', allFrontends(v));
-export const startRebootedBackendsRule = (v: ClusterView): PlannerDecision | null =>
-  startRebooted(v, `start ${backendsNounOf(allBackends(v))}`, allBackends(v));
+export const startRebootedFrontendsRule = (view: ClusterView): PlannerDecision | null =>
+  startRebootedNodes(view, 'start FEs', allFrontends(view));
+
+export const startRebootedBackendsRule = (view: ClusterView): PlannerDecision | null =>
+  startRebootedNodes(view, `start ${backendsNounOf(allBackends(view))}`, allBackends(view));
 
 /** Marks a machine as done only after its nodes are up, so that the run after a killed one still waits for them. */
-export const markRebootsDoneRule = (v: ClusterView): PlannerDecision | null =>
-  runStepsDecisionOrNull(
-    'save which machines have rebooted',
-    selectedMachines(v)
-      .filter(({ machine }) => machine.reboot_phase === 'back')
-      .map(({ host: { address: host } }) =>
-        machineStep(host, 'track', 'all its nodes are alive', [{ kind: 'endReboot', host }]),
-      ),
+export function markRebootsDoneRule(view: ClusterView): PlannerDecision | null {
+  const rebooted = selectedMachines(view).filter(({ machine }) => machine.reboot_phase === 'back');
+
+  const steps = rebooted.map(({ host: { address } }) =>
+    machineStep(address, 'track', 'all its nodes are alive', [{ kind: 'endReboot', host: address }]),
   );
+  return runStepsDecisionOrNull('save which machines have rebooted', steps);
+}
+
+/** The reboot of one machine: the members that stop, and on which terms. */
+interface MachineReboot {
+  readonly address: string;
+  readonly frontend: FeNode | undefined;
+  readonly backends: readonly BeNode[];
+  /** The FE, and then the BEs. */
+  readonly nodes: readonly (FeNode | BeNode)[];
+  /** What clients lose meanwhile; null if other nodes take over. */
+  readonly outage: string | null;
+  readonly gates: readonly SafetyGate[];
+  /** The leader on another machine, if it must stop too, because it has no majority without this FE. */
+  readonly leaderToStop: FeNode | null;
+}
 
 /** Reboots one machine if all its nodes may stop together. The leader's machine comes last. */
-export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
-  const next = nextDue(v);
+export function rebootNextMachineRule(view: ClusterView): PlannerDecision | null {
+  const next = nextMachineToReboot(view);
   if (next === undefined) return null;
-  const { address } = next.host;
-  const frontend = allFrontends(v).find(node => node.host.address === address && node.row !== null);
-  const backends = allBackends(v).filter(node => node.host.address === address && node.row !== null);
-  const outages = outagesOf(v, frontend, backends);
-  const nodes = [...(frontend === undefined ? [] : [frontend]), ...backends];
-  const [first] = nodes;
-  if (first !== undefined && outages.length > 0 && !v.desired.allow_outage) {
-    return refuseWithNodeProblem(
-      first,
-      'E_OUTAGE',
-      `Rebooting ${address} causes an outage of ${outages.join(' and of ')}.`,
-      OUTAGE_ADVICE,
-    );
+
+  const reboot = rebootOfMachine(view, next.host.address);
+  const [firstNode] = reboot.nodes;
+  if (firstNode !== undefined && reboot.outage !== null && !view.desired.allow_outage) {
+    const message = `Rebooting ${reboot.address} causes an outage of ${reboot.outage}.`;
+    return refuseWithNodeProblem(firstNode, 'E_OUTAGE', message, OUTAGE_ADVICE);
   }
+
+  const obstacle = whyAnyGateFails(reboot.gates, view);
+  if (firstNode !== undefined && obstacle !== null) {
+    const participle = 'stopped for the reboot';
+    const closedGate = reboot.gates.find(gate => whyGateFails(gate, view) !== null);
+    const waitForReplicas =
+      closedGate?.kind === 'replicas-without' ? awaitReplicasBeforeStop(view, closedGate, participle) : null;
+    return waitForReplicas ?? waitOrPostpone(view, firstNode, obstacle, 'be_ready', participle);
+  }
+
+  return postponeUnsafeReboot(view, reboot) ?? runCommandBeforeReboot(view, reboot) ?? stopNodesAndReboot(view, reboot);
+}
+
+function rebootOfMachine(view: ClusterView, address: string): MachineReboot {
+  const [frontend] = membersOn(address, allFrontends(view));
+  const backends = membersOn(address, allBackends(view));
+  const nodes = frontend === undefined ? backends : [frontend, ...backends];
+
+  const outage = describeOutageOfReboot(view, frontend, backends);
   const gates: SafetyGate[] =
-    outages.length > 0
-      ? [{ kind: 'others-healthy', nodes: nodes.map(node => node.key) }]
-      : [
-          ...gatesToStop(nodes),
-          ...(v.rows?.leader === address ? [] : [{ kind: 'leader-elsewhere', address } as const]),
-        ];
-  const reason = whyAnyGateFails(gates, v);
-  if (first !== undefined && reason !== null) {
-    const what = 'stopped for the reboot';
-    const closed = gates.find(gate => whyGateFails(gate, v) !== null);
-    const repair = closed?.kind === 'replicas-without' ? awaitReplicasBeforeStop(v, closed, what) : null;
-    return repair ?? waitOrPostpone(v, first, reason, 'be_ready', what);
-  }
-  const leader = frontend === undefined ? null : leaderThatNeeds(v, frontend);
-  const unregistered = v.frontends.filter(node => node.host.address === address && node.row === null);
-  const held =
-    postponeIfCouldNotStartAgain(v, [...nodes, ...unregistered, ...(leader === null ? [] : [leader])]) ??
-    (leader === null ? null : postponeIfLeaderCannotStop(v, leader));
-  if (held !== null) return held;
-  const outage = outages.length > 0 ? outages.join(' and of ') : null;
-  const { commandBeforeReboot = '' } = v.request;
-  if (commandBeforeReboot !== '' && v.progress.hosts_prepared_for_reboot?.includes(address) !== true) {
-    const operation = { kind: 'runCommand', host: address, command: commandBeforeReboot } as const;
-    // The command may restart Docker, and with it the nodes.
-    const step = machineStep(address, 'command', commandBeforeReboot, [operation], gates, outage);
-    return runStepsDecisionOrNull('run your command', leader === null ? [step] : withLeaderStopped(leader, step));
-  }
-  const running = backends.filter(isRunningOrRestarting);
-  const stopFrontend =
-    frontend !== undefined && isRunningOrRestarting(frontend)
-      ? withGracefulExit(v, frontend, [stopOperation(frontend)])
-      : [];
-  const stopBackends = running.map(stopOperation);
-  // Wait for programs that block a reboot first. Otherwise systemd would refuse it after the nodes have stopped.
-  const awaitInhibitors = { kind: 'awaitInhibitors', host: address } as const;
-  const operations: Step['operations'] = [
-    awaitInhibitors,
-    // Normally the FE stops first, because its last queries need the BEs. In an outage the BEs stop first, because a
-    // stopping BE waits for a heartbeat, which needs a leader.
-    ...(outages.length > 0
-      ? [...stopBackends, ...stopFrontend]
-      : [...running.flatMap(node => blacklistOperations(v, node)), ...stopFrontend, ...stopBackends]),
-    {
-      kind: 'reboot',
-      host: address,
-      services: nodes.filter(isRunningOrRestarting).map(node => node.service.name),
-    },
-  ];
-  const step = machineStep(address, 'reboot', REQUESTED_REASON, operations, gates, outage);
-  return runStepsDecisionOrNull(
-    'reboot a machine',
-    leader === null
-      ? [step]
-      : withLeaderStopped(leader, step, { operationsBeforeStop: [awaitInhibitors, ...stopBackends] }),
-  );
+    outage === null
+      ? gatesWithoutOutage(view, address, nodes)
+      : [{ kind: 'others-healthy', nodes: nodes.map(node => node.key) }];
+  const leaderToStop = frontend === undefined ? null : leaderThatNeeds(view, frontend);
+
+  return { address, frontend, backends, nodes, outage, gates, leaderToStop };
+}
+
+function gatesWithoutOutage(view: ClusterView, address: string, nodes: readonly (FeNode | BeNode)[]): SafetyGate[] {
+  const gates = [...gatesToStop(nodes)];
+  if (view.rows?.leader !== address) gates.push({ kind: 'leader-elsewhere', address });
+  return gates;
 }
 
 /**
- * Returns a machine's place in the reboot order, lowest first: machines with a node that is down, then those where the
- * user's `before` command has already run, then the rest. The leader's machine is last.
+ * Describes the unavoidable outages if the machine with these nodes reboots, except those that have begun already.
+ * Returns null if there are none.
  */
-function rank(v: ClusterView, { host: { address } }: ReachedMachine): number {
-  if (v.rows?.leader === address) return 3;
-  const own = [...allFrontends(v), ...allBackends(v)].filter(
-    node => node.host.address === address && node.row !== null,
-  );
-  if (own.some(isDown)) return -2;
-  if (v.progress.hosts_prepared_for_reboot?.includes(address) === true) return -1;
-  return own.some(node => node.row !== null && 'role' in node.row && node.row.role !== 'OBSERVER') ? 1 : 0;
+function describeOutageOfReboot(
+  view: ClusterView,
+  frontend: FeNode | undefined,
+  backends: readonly BeNode[],
+): string | null {
+  const takesVoteAway = frontend !== undefined && quorumOf(view).includes(frontend) && !isDown(frontend);
+  const quorumOutage = takesVoteAway ? describeOutageIfFollowerStops(view) : null;
+
+  const replicas = view.desired.default_replication_num;
+  const backendsWithTablets = backends.filter(node => !holdsNoTablets(node));
+  const stoppingBackends = backendsWithTablets.every(isDown) ? [] : backendsWithTablets;
+  const stopsTooManyBackends = stoppingBackends.length > maxBackendsDown(replicas);
+  const dataOutage = stopsTooManyBackends ? describeUnavailableData(stoppingBackends, replicas) : null;
+
+  const outages = [quorumOutage, dataOutage].filter(outage => outage !== null);
+  return outages.length === 0 ? null : outages.join(' and of ');
 }
 
-const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node => !holdsNoTablets(node));
+/** Postpones the reboot if a node that it stops could not start again, or if the run cannot stop the leader first. */
+function postponeUnsafeReboot(
+  view: ClusterView,
+  { address, nodes, leaderToStop }: MachineReboot,
+): PlannerDecision | null {
+  const unregisteredFrontends = view.frontends.filter(node => node.host.address === address && node.row === null);
+  const nodesOnMachine = [...nodes, ...unregisteredFrontends];
+  if (leaderToStop === null) return postponeIfCouldNotStartAgain(view, nodesOnMachine);
 
-/** Describes the unavoidable outages if the machine with these nodes reboots, except those that have begun already. */
-function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
-  const votes = frontend !== undefined && quorumOf(v).includes(frontend) && !isDown(frontend);
-  const lost = storing(backends).every(isDown) ? [] : storing(backends);
-  const replicas = v.desired.default_replication_num;
-  return [
-    votes ? describeOutageIfFollowerStops(v) : null,
-    lost.length > maxBackendsDown(replicas) ? describeUnavailableData(lost, replicas) : null,
-  ].filter(outage => outage !== null);
+  return (
+    postponeIfCouldNotStartAgain(view, [...nodesOnMachine, leaderToStop]) ??
+    postponeIfLeaderCannotStop(view, leaderToStop)
+  );
+}
+
+/** Runs the user's `before` command; null if there is none, or if it has run on this machine. */
+function runCommandBeforeReboot(view: ClusterView, reboot: MachineReboot): PlannerDecision | null {
+  const { address, gates, outage, leaderToStop } = reboot;
+  const { commandBeforeReboot = '' } = view.request;
+  if (commandBeforeReboot === '' || hasRunCommandOn(view, address)) return null;
+
+  const operation: Operation = { kind: 'runCommand', host: address, command: commandBeforeReboot };
+  // The command may restart Docker, and with it the nodes.
+  const step = machineStep(address, 'command', commandBeforeReboot, [operation], gates, outage);
+  const steps = leaderToStop === null ? [step] : withLeaderStopped(leaderToStop, step);
+  return runStepsDecisionOrNull('run your command', steps);
+}
+
+function stopNodesAndReboot(view: ClusterView, reboot: MachineReboot): PlannerDecision | null {
+  const { address, frontend, backends, nodes, gates, outage, leaderToStop } = reboot;
+
+  const runningBackends = backends.filter(isRunningOrRestarting);
+  const stopBackends = runningBackends.map(stopOperation);
+  const stopFrontend =
+    frontend !== undefined && isRunningOrRestarting(frontend)
+      ? withGracefulExit(view, frontend, [stopOperation(frontend)])
+      : [];
+  // Normally the FE stops first, because its last queries need the BEs. In an outage the BEs stop first, because a
+  // stopping BE waits for a heartbeat, which needs a leader.
+  const stopNodes =
+    outage === null
+      ? [...runningBackends.flatMap(node => blacklistOperations(view, node)), ...stopFrontend, ...stopBackends]
+      : [...stopBackends, ...stopFrontend];
+
+  // Wait for programs that block a reboot first. Otherwise systemd would refuse it after the nodes have stopped.
+  const awaitInhibitors: Operation = { kind: 'awaitInhibitors', host: address };
+  const services = nodes.filter(isRunningOrRestarting).map(node => node.service.name);
+  const operations: Operation[] = [awaitInhibitors, ...stopNodes, { kind: 'reboot', host: address, services }];
+
+  const step = machineStep(address, 'reboot', REQUESTED_REASON, operations, gates, outage);
+  const steps =
+    leaderToStop === null
+      ? [step]
+      : withLeaderStopped(leaderToStop, step, { operationsBeforeStop: [awaitInhibitors, ...stopBackends] });
+  return runStepsDecisionOrNull('reboot a machine', steps);
 }

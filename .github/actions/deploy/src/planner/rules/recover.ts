@@ -21,7 +21,8 @@ import {
 import type { Operation } from '../world/operation.ts';
 import { backendsNounOf } from '../world/placement.ts';
 import { backendsYetToReport } from '../world/recovery-facts.ts';
-import type { LaggingPartition } from '../world/recovery-types.ts';
+import type { LaggingPartition, MetadataGap } from '../world/recovery-types.ts';
+import type { Refusal } from '../world/refusal.ts';
 import { qualifiedTableName } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { frontendsWithMetadata, survivorsOf, votesByMetadata } from '../world/surviving-metadata.ts';
@@ -58,14 +59,17 @@ import { waitUntil } from './wait-limit.ts';
  * The next deploy joins the other FEs.
  */
 
-export function recoverRule(v: ClusterView): PlannerDecision | null {
-  if (v.progress.has_ended_recovery === true) return null;
+export function recoverRule(view: ClusterView): PlannerDecision | null {
+  if (view.progress.has_ended_recovery === true) return null;
+
   // New addresses are no obstacle here: the recovery is their way out.
-  const unsafe = refusalsOfRun(v).filter(
-    ({ code }) => code !== 'E_ADDRESS_ALIVE' && (v.rows !== null || code !== 'E_ADDRESS_MOVED'),
-  );
-  const survivor = recoveringFrontend(v);
-  return refuseIfAnyProblems(unsafe) ?? (survivor === undefined ? begin(v) : goOn(v, survivor));
+  const isSolvedByRecovery = ({ code }: Refusal): boolean =>
+    code === 'E_ADDRESS_ALIVE' || (code === 'E_ADDRESS_MOVED' && view.rows === null);
+  const refusal = refuseIfAnyProblems(refusalsOfRun(view).filter(problem => !isSolvedByRecovery(problem)));
+  if (refusal !== null) return refusal;
+
+  const survivor = recoveringFrontend(view);
+  return survivor === undefined ? beginRecovery(view) : continueRecovery(view, survivor);
 }
 
 const markPhase = ({ host }: FeNode, phase: RecoveryPhase | null): Operation => ({
@@ -74,99 +78,127 @@ const markPhase = ({ host }: FeNode, phase: RecoveryPhase | null): Operation => 
   phase,
 });
 
-const oneStep = (title: string, step: Step) => runStepsDecisionOrNull(title, [step]);
+const runOneStep = (title: string, step: Step) => runStepsDecisionOrNull(title, [step]);
 
+/** Returns the number of the last entry in the FE's journal; -1 if it is unknown. */
 function journalEnd({ world }: ClusterView, { host }: FeNode): number {
   const end = world.recovery?.journal_ends_by_host?.[host.address];
   return end?.known === true ? end.value : -1;
 }
 
-function begin(v: ClusterView): PlannerDecision | null {
-  const [newest] = survivorsOf(v, v.request.recovery?.lost).toSorted(
-    (a, b) => journalEnd(v, b) - journalEnd(v, a) || Number(votesByMetadata(b)) - Number(votesByMetadata(a)),
+/** Returns the survivor with the newest journal. Of equal journals, that of a follower wins. */
+function newestSurvivor(view: ClusterView): FeNode | undefined {
+  const newestFirst = (a: FeNode, b: FeNode) => journalEnd(view, b) - journalEnd(view, a);
+  const followersFirst = (a: FeNode, b: FeNode) => Number(votesByMetadata(b)) - Number(votesByMetadata(a));
+
+  const survivors = survivorsOf(view, view.request.recovery?.lost);
+  return survivors.toSorted((a, b) => newestFirst(a, b) || followersFirst(a, b))[0];
+}
+
+function beginRecovery(view: ClusterView): PlannerDecision | null {
+  const refusal = refuseIfAnyProblems(whyRecoveryCannotBegin(view));
+  if (refusal !== null) return refusal;
+
+  const newest = newestSurvivor(view);
+  if (newest === undefined) return null;
+
+  return (
+    refuseIfAnyProblems(whySurvivorCannotStart(view, newest)) ??
+    stopOtherFrontends(view, newest) ??
+    runOneStep('choose the metadata', chooseMetadataStep(view, newest))
   );
-  const refusal = refuseIfAnyProblems(whyRecoveryCannotBegin(v));
-  if (refusal !== null || newest === undefined) return refusal;
-  const { address: host, digest, files } = newest.host;
+}
+
+function chooseMetadataStep(view: ClusterView, survivor: FeNode): Step {
+  const { address, digest, files } = survivor.host;
+
   // A start script of an older version knows no phases.
   const scripts = files.map(({ path }) => path).filter(path => path.startsWith('run/bin/'));
   const operations: Operation[] = [
-    { kind: 'copyMetadata', host, release: 'recover', expected_digest: newest.container?.digest ?? '' },
-    uploadFilesOperation(newest.host),
-    { kind: 'refresh', host, digest, only_paths: scripts },
-    markPhase(newest, 'reset'),
+    { kind: 'copyMetadata', host: address, release: 'recover', expected_digest: survivor.container?.digest ?? '' },
+    uploadFilesOperation(survivor.host),
+    { kind: 'refresh', host: address, digest, only_paths: scripts },
+    markPhase(survivor, 'reset'),
   ];
-  const rank = frontendsWithMetadata(v).length === 1 ? 'only' : 'newest';
-  const [unused] = describeUnusedJournals(v.world, host);
-  const choice =
-    unused === undefined ? `it has the ${rank} metadata` : 'it has the newest metadata that is not given up';
-  const reason = `${isCalledLost(v, host) ? 'although --lost names it, ' : ''}${choice}, which is copied first`;
-  return (
-    refuseIfAnyProblems(whySurvivorCannotStart(v, newest)) ??
-    stopOtherFrontends(v, newest) ??
-    oneStep('choose the metadata', nodeStep(newest, 'recover', reason, operations))
-  );
+
+  const concession = isCalledLost(view, address) ? 'although --lost names it, ' : '';
+  const reason = `${concession}${describeWhyChosen(view, address)}, which is copied first`;
+  return nodeStep(survivor, 'recover', reason, operations);
+}
+
+function describeWhyChosen(view: ClusterView, address: string): string {
+  const givesUpJournal = describeUnusedJournals(view.world, address).length > 0;
+  if (givesUpJournal) return 'it has the newest metadata that is not given up';
+  return frontendsWithMetadata(view).length === 1 ? 'it has the only metadata' : 'it has the newest metadata';
 }
 
 /** An empty FE that waits would join at once, and one with metadata would cost the new leader its majority. */
-const stopOtherFrontends = (v: ClusterView, survivor: FeNode): PlannerDecision | null =>
-  runStepsDecisionOrNull(
-    'stop the other FEs',
-    allFrontends(v)
-      .filter(node => node !== survivor && mayHaveProcess(node))
-      .map(node => nodeStep(node, 'stop', 'only one FE may run during a recovery', [stopOperation(node)])),
-  );
+function stopOtherFrontends(view: ClusterView, survivor: FeNode): PlannerDecision | null {
+  const running = allFrontends(view).filter(node => node !== survivor && mayHaveProcess(node));
 
-function goOn(v: ClusterView, survivor: FeNode): PlannerDecision | null {
-  const decision =
-    refuseIfAnyProblems(whyRecoveryCannotGoOn(v, survivor)) ??
-    stopOtherFrontends(v, survivor) ??
-    startSurvivor(v, survivor) ??
-    clearOtherFrontends(v, survivor);
-  if (decision !== null) return decision;
-  if (survivor.machine?.fe.recovery === 'hold') return gatherBackends(v) ?? closeGap(v, survivor);
-  return oneStep(
-    'end the recovery',
-    nodeStep(survivor, 'conclude', 'it leads and takes writes', [markPhase(survivor, null)]),
+  const steps = running.map(node =>
+    nodeStep(node, 'stop', 'only one FE may run during a recovery', [stopOperation(node)]),
   );
+  return runStepsDecisionOrNull('stop the other FEs', steps);
 }
 
-const startOperations = (node: ClusterNode): Operation[] =>
-  needsContainerForRecovery(node)
-    ? [
-        uploadFilesOperation(node.host),
-        pullImageOperation(node.host, node.service.image),
-        ...moveDataAndComposeUpOperations(node),
-      ]
-    : [restartOperation(node)];
+function continueRecovery(view: ClusterView, survivor: FeNode): PlannerDecision | null {
+  const decisionForFrontends =
+    refuseIfAnyProblems(whyRecoveryCannotGoOn(view, survivor)) ??
+    stopOtherFrontends(view, survivor) ??
+    startSurvivor(view, survivor) ??
+    clearOtherFrontends(view, survivor);
+  if (decisionForFrontends !== null) return decisionForFrontends;
+
+  const holdsWritesBack = survivor.machine?.fe.recovery === 'hold';
+  if (holdsWritesBack) return gatherBackends(view) ?? closeGap(view, survivor);
+
+  const step = nodeStep(survivor, 'conclude', 'it leads and takes writes', [markPhase(survivor, null)]);
+  return runOneStep('end the recovery', step);
+}
+
+function startOperations(node: ClusterNode): Operation[] {
+  if (!needsContainerForRecovery(node)) return [restartOperation(node)];
+
+  return [
+    uploadFilesOperation(node.host),
+    pullImageOperation(node.host, node.service.image),
+    ...moveDataAndComposeUpOperations(node),
+  ];
+}
 
 const wasStartedByRun = ({ progress }: ClusterView, { key }: ClusterNode): boolean => key in progress.started_nodes;
 
-function startSurvivor(v: ClusterView, survivor: FeNode): PlannerDecision | null {
+function startSurvivor(view: ClusterView, survivor: FeNode): PlannerDecision | null {
   const phase = survivor.machine?.fe.recovery;
+
   // A run may have been killed between the mark and the restart that ends the hold.
-  if (!isRunningOrRestarting(survivor) || (phase === 'done' && !wasStartedByRun(v, survivor))) {
-    const reason = `it leads alone${phase === 'done' ? '' : ', and takes no writes yet'}`;
-    return oneStep('start the recovered FE', nodeStep(survivor, 'wake', reason, startOperations(survivor)));
+  const mayLackLastRestart = phase === 'done' && !wasStartedByRun(view, survivor);
+  if (!isRunningOrRestarting(survivor) || mayLackLastRestart) {
+    const reason = phase === 'done' ? 'it leads alone' : 'it leads alone, and takes no writes yet';
+    return runOneStep('start the recovered FE', nodeStep(survivor, 'wake', reason, startOperations(survivor)));
   }
-  if (phase !== 'reset' && isServing(survivor)) return null;
-  return awaitNodes(v, [survivor]);
+
+  const isReady = phase !== 'reset' && isServing(survivor);
+  return isReady ? null : awaitNodes(view, [survivor]);
 }
 
 /** Makes new FEs of the others, once the chosen metadata has proved to work. */
-function clearOtherFrontends(v: ClusterView, survivor: FeNode): PlannerDecision | null {
-  const steps = allFrontends(v).flatMap(node => {
-    const [isEmpty, host] = [hasEmptyFolders(node), node.host.address];
-    if (node === survivor || node.machine === null || (isEmpty && !hasMembershipRecord(node))) return [];
+function clearOtherFrontends(view: ClusterView, survivor: FeNode): PlannerDecision | null {
+  const otherFrontends = allFrontends(view).filter(node => node !== survivor && node.machine !== null);
+
+  const steps = otherFrontends.flatMap(node => {
+    const isEmpty = hasEmptyFolders(node);
+    if (isEmpty && !hasMembershipRecord(node)) return [];
+
     // The list of FEs comes first: the founding FE must never find itself empty and alone.
     const operations: Operation[] = [
-      { kind: 'writeState', host, peers: [survivor.host.address] },
+      { kind: 'writeState', host: node.host.address, peers: [survivor.host.address] },
       ...(isEmpty ? [] : [asideMetadataOperation(node, 'recover')]),
       retireOperation(node),
     ];
-    return nodeStep(node, isEmpty ? 'remember' : 'aside', 'the next deploy joins it', operations, [
-      { kind: 'not-a-member', node: node.key },
-    ]);
+    const action = isEmpty ? 'remember' : 'aside';
+    return nodeStep(node, action, 'the next deploy joins it', operations, [{ kind: 'not-a-member', node: node.key }]);
   });
   return runStepsDecisionOrNull('take the other FEs out', steps);
 }
@@ -176,82 +208,97 @@ const refusesLeader = ({ row }: BeNode): boolean =>
   row !== null && !isShownAlive(row) && /Out-dated epoch/i.test(row.err_msg);
 
 /** Gets every BE that has data to report its tablets to the recovered FE, and empties the caches of compute nodes. */
-function gatherBackends(v: ClusterView): PlannerDecision | null {
-  const steps = backendsWithComparison(v, 'compare').flatMap(node =>
-    node.row === null || wasStartedByRun(v, node) ? [] : wakeBackend(node),
-  );
-  const silent = backendsYetToReport(v);
-  const decision = updateBackendAddressesRule(v) ?? runStepsDecisionOrNull(`start ${backendsNounOf(steps)}`, steps);
-  if (decision !== null) return decision;
-  if (silent[0] === undefined) {
-    const [damaged] = backendsWithComparison(v, 'forget-disks');
-    return damaged === undefined ? null : oneStep('give up lost disks', giveUpLostDisksStep(damaged));
+function gatherBackends(view: ClusterView): PlannerDecision | null {
+  const addressUpdate = updateBackendAddressesRule(view);
+  if (addressUpdate !== null) return addressUpdate;
+
+  const startSteps = backendsWithComparison(view, 'compare')
+    .filter(node => node.row !== null && !wasStartedByRun(view, node))
+    .flatMap(startBackendSteps);
+  if (startSteps.length > 0) return runStepsDecisionOrNull(`start ${backendsNounOf(startSteps)}`, startSteps);
+
+  const silentBackends = backendsYetToReport(view);
+  if (silentBackends.length > 0) {
+    const reason = `the leader has the list of tablets of ${silentBackends.map(({ key }) => key).join(', ')}`;
+    return waitUntil(view, 'be_ready', reason, silentBackends);
   }
-  return waitUntil(
-    v,
-    'be_ready',
-    `the leader has the list of tablets of ${silent.map(({ key }) => key).join(', ')}`,
-    silent,
-  );
+
+  const [damaged] = backendsWithComparison(view, 'forget-disks');
+  return damaged === undefined ? null : runOneStep('give up lost disks', giveUpLostDisksStep(damaged));
 }
 
-function wakeBackend(node: BeNode): Step[] {
+/** Returns the step that starts or restarts the BE for the recovered FE; [] if it can run on as it is. */
+function startBackendSteps(node: BeNode): Step[] {
   if (isComputeNode(node)) {
     // With a version in its cache, a compute node reports a write of that version as done (lake::publish_version).
     const reason = 'its cache may hold versions that the metadata has missed, and moves aside';
     return [nodeStep(node, 'wake', reason, [...clearStorageOperations(node), ...startOperations(node)])];
   }
-  if (isRunningOrRestarting(node) && !needsContainerForRecovery(node) && !refusesLeader(node)) return [];
+
+  const canRunOn = isRunningOrRestarting(node) && !needsContainerForRecovery(node) && !refusesLeader(node);
+  if (canRunOn) return [];
+
   const reason = refusesLeader(node) ? 'it remembers an election that the metadata has missed' : 'it has data';
   return [nodeStep(node, 'wake', reason, startOperations(node))];
 }
 
-const tablesOf = (partitions: readonly LaggingPartition[]): string =>
+const listTablesOf = (partitions: readonly LaggingPartition[]): string =>
   abbreviateList([...new Set(partitions.map(qualifiedTableName))], 20);
 
+const partitionsInState = (gap: MetadataGap, wanted: LaggingPartition['state']): LaggingPartition[] =>
+  gap.partitions.filter(({ state }) => state === wanted);
+
 /** Lets the FE take writes, but only when it has the versions of the BEs, and a person has seen what is lost. */
-function closeGap(v: ClusterView, survivor: FeNode): PlannerDecision | null {
-  const { gap } = v.world.recovery ?? {};
-  if (gap === undefined) return waitUntil(v, 'be_ready', 'the versions of the FE and the BEs are compared');
-  if (!gap.known) return refuseIfAnyProblems(uncomparedProblems(v, gap.reason));
-  const having = (state: LaggingPartition['state']) => gap.value.partitions.filter(one => one.state === state);
-  if (having('whole').length > 0) return raiseVersions(having('whole'));
-  if (having('publishing').length > 0)
-    return waitUntil(
-      v,
-      'be_ready',
-      `StarRocks has published its committed writes into ${tablesOf(having('publishing'))}`,
-    );
-  const losses = describeLosses(v, survivor, gap.value);
-  if (losses.length > 0 && v.request.recovery?.acceptsLoss !== true)
-    return refuseIfAnyProblems([recoveryLossProblem(v, survivor, gap.value)]);
-  const abandon = abandonUncomparedBackendsRule(v);
-  if (abandon !== null) return abandon;
-  const counters = canRaiseCounters(survivor) ? gap.value.counters : [];
-  const lift: Operation[] =
-    counters.length === 0 ? [] : [{ kind: 'sql', statement: { kind: 'raiseCounters', counters } }];
-  const torn = having('torn').length === 0 ? [] : [raiseOperation(having('torn'))];
-  const operations = [...lift, ...torn, markPhase(survivor, 'done'), restartOperation(survivor)];
-  return oneStep(
-    'allow writes',
-    losses.length === 0
-      ? nodeStep(
-          survivor,
-          'reopen',
-          'once it has the versions and AUTO_INCREMENT ids of the BEs that remain',
-          operations,
-        )
-      : nodeStep(survivor, 'discard', abbreviateList(losses, 20), operations),
-  );
+function closeGap(view: ClusterView, survivor: FeNode): PlannerDecision | null {
+  const comparison = view.world.recovery?.gap;
+  if (comparison === undefined) return waitUntil(view, 'be_ready', 'the versions of the FE and the BEs are compared');
+  if (!comparison.known) return refuseIfAnyProblems(uncomparedProblems(view, comparison.reason));
+  const gap = comparison.value;
+
+  const wholePartitions = partitionsInState(gap, 'whole');
+  if (wholePartitions.length > 0) return raiseVersions(wholePartitions);
+
+  const publishingPartitions = partitionsInState(gap, 'publishing');
+  if (publishingPartitions.length > 0) {
+    const reason = `StarRocks has published its committed writes into ${listTablesOf(publishingPartitions)}`;
+    return waitUntil(view, 'be_ready', reason);
+  }
+
+  const losses = describeLosses(view, survivor, gap);
+  const needsConsent = losses.length > 0 && view.request.recovery?.acceptsLoss !== true;
+  if (needsConsent) return refuseIfAnyProblems([recoveryLossProblem(view, survivor, gap)]);
+
+  const abandonment = abandonUncomparedBackendsRule(view);
+  if (abandonment !== null) return abandonment;
+
+  return runOneStep('allow writes', allowWritesStep(survivor, gap, losses));
 }
 
-const raiseOperation = (partitions: readonly LaggingPartition[]): Operation => ({
+/** @param losses the losses that a person has accepted, one clause each */
+function allowWritesStep(survivor: FeNode, gap: MetadataGap, losses: readonly string[]): Step {
+  const counters = canRaiseCounters(survivor) ? gap.counters : [];
+  const tornPartitions = partitionsInState(gap, 'torn');
+
+  const operations: Operation[] = [];
+  if (counters.length > 0) operations.push({ kind: 'sql', statement: { kind: 'raiseCounters', counters } });
+  if (tornPartitions.length > 0) operations.push(raiseVersionsOperation(tornPartitions));
+  operations.push(markPhase(survivor, 'done'), restartOperation(survivor));
+
+  if (losses.length > 0) return nodeStep(survivor, 'discard', abbreviateList(losses, 20), operations);
+
+  const reason = 'once it has the versions and AUTO_INCREMENT ids of the BEs that remain';
+  return nodeStep(survivor, 'reopen', reason, operations);
+}
+
+const raiseVersionsOperation = (partitions: readonly LaggingPartition[]): Operation => ({
   kind: 'sql',
   statement: { kind: 'raiseVersions', partitions },
 });
 
 function raiseVersions(partitions: readonly LaggingPartition[]): PlannerDecision | null {
-  const missed = partitions.reduce((sum, one) => sum + one.be_version - one.fe_version, 0);
-  const reason = `the metadata has missed ${plural(missed, 'write')} into ${tablesOf(partitions)}`;
-  return oneStep('take the versions of the BEs', machineStep(null, 'raise', reason, [raiseOperation(partitions)]));
+  const missedWrites = partitions.reduce((sum, { be_version, fe_version }) => sum + be_version - fe_version, 0);
+  const reason = `the metadata has missed ${plural(missedWrites, 'write')} into ${listTablesOf(partitions)}`;
+
+  const step = machineStep(null, 'raise', reason, [raiseVersionsOperation(partitions)]);
+  return runOneStep('take the versions of the BEs', step);
 }

@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { anyOf, byHand, DEPLOY, revertKey, singleWay, way } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, byHand, DEPLOY, revertKey, singleWay, way } from '#compiler/health/way-out.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER, sshUserLacksRoot } from '../conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
@@ -15,8 +15,10 @@ import { DOCKER_WORKS } from '../conditions/docker.ts';
 import { findClone } from '../world/cloned-machines.ts';
 import {
   allFrontends,
+  type BeNode,
   type ClusterNode,
   type ClusterView,
+  type FeNode,
   isContainerUpToDate,
   type ReachedMachine,
   type RunRequest,
@@ -60,10 +62,7 @@ import { versionProblems } from './release-refusals.ts';
 import { foreignDataProblems, misplacedDataProblems } from './wrong-data.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
-type Guard = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Refusal[];
-
-/** Finds the reasons against a deploy in the observation of one machine. */
-type MachineRefusal = (one: ReachedMachine, v: ClusterView) => readonly Refusal[];
+type Guard = (view: ClusterView, chosen: readonly ReachedMachine[]) => readonly Refusal[];
 
 /** The most that a run does with nodes, from least to most demanding. It passes the guards of all earlier tasks too. */
 const RUN_TASKS = ['anything', 'start', 'restart', 'deploy'] as const;
@@ -90,59 +89,71 @@ const tasksOfRun = ({ intent }: RunRequest): readonly RunTask[] =>
   RUN_TASKS.slice(0, RUN_TASKS.indexOf(TASK_BY_INTENT[intent]) + 1);
 
 /** Returns what the guards refuse before any step. blocked-parts.ts says what a run may still do. */
-export const refusalsOfRun = memoize((v: ClusterView): readonly Refusal[] => {
-  const all = selectedMachines(v);
-  const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
+export const refusalsOfRun = memoize((view: ClusterView): readonly Refusal[] => {
+  const machines = selectedMachines(view);
+
   // If machines belong to another cluster, report only that: their other problems would be about that cluster.
-  if (others.length > 0) return others.map(blockingRun);
+  const otherClusterProblems = machines.flatMap(machine => unmetConditions(view, machine, [NOT_IN_OTHER_CLUSTER]));
+  if (otherClusterProblems.length > 0) return otherClusterProblems.map(asBlockingRun);
+
   // The containers of a clone are those of its original, and go when it is emptied.
-  const chosen = withRoot(all).filter(({ host }) => findClone(v, host) === undefined);
-  const guards = tasksOfRun(v.request).flatMap(task => GUARDS[task]);
-  return movedPortsOnce([...notRoot(v, all), ...guards.flatMap(refuse => refuse(v, chosen))]);
+  const chosen = machines.filter(reached => !lacksRoot(reached) && findClone(view, reached.host) === undefined);
+  const guards = tasksOfRun(view.request).flatMap(task => GUARDS[task]);
+
+  const problems = [...missingRootProblems(view, machines), ...guards.flatMap(guard => guard(view, chosen))];
+  return mergeMovedPortProblems(problems);
 });
 
-const blockingRun = (refusal: Refusal): Refusal => ({ ...refusal, blocks: 'run' });
+const asBlockingRun = (refusal: Refusal): Refusal => ({ ...refusal, blocks: 'run' });
 
 /** All FEs share their ports, so a changed port is reported once, however many FEs there are. */
-function movedPortsOnce(problems: Refusal[]): Refusal[] {
-  const moved = problems.filter(({ code }) => code === 'E_FE_PORT_MOVED');
-  const [first] = moved;
-  if (first === undefined || moved.length === 1) return problems;
-  const message = `${first.message} The same is true for ${moved.length - 1} more.`;
-  const once = { ...first, message, detail: moved.map(one => one.message) };
-  return [once, ...problems.filter(one => !moved.includes(one))];
+function mergeMovedPortProblems(problems: Refusal[]): Refusal[] {
+  const portProblems = problems.filter(({ code }) => code === 'E_FE_PORT_MOVED');
+  const [first] = portProblems;
+  if (first === undefined || portProblems.length === 1) return problems;
+
+  const merged = {
+    ...first,
+    message: `${first.message} The same is true for ${portProblems.length - 1} more.`,
+    detail: portProblems.map(({ message }) => message),
+  };
+  return [merged, ...problems.filter(problem => !portProblems.includes(problem))];
 }
 
 /** Refuses to start a node without its data. Only a deploy can tell whether the cluster can do without that data. */
-const missingData: Guard = v =>
-  v.request.intent === 'converge'
-    ? lostDataProblems(v)
-    : [...lostStorageProblems(v, backendsStoppedWithoutStorage(v)), ...startsWithoutData(v).map(dataMissingProblem)];
+const missingData: Guard = view => {
+  if (view.request.intent === 'converge') return lostDataProblems(view);
+
+  return [
+    ...lostStorageProblems(view, backendsStoppedWithoutStorage(view)),
+    ...nodesStartingWithoutData(view).map(dataMissingProblem),
+  ];
+};
 
 /** Returns the chosen nodes whose containers a repair would start with an empty data folder. */
-function startsWithoutData({ request: { intent }, frontends, backends }: ClusterView): ClusterNode[] {
-  const starts = intent === 'start' || intent === 'restart' || intent === 'reboot';
+function nodesStartingWithoutData({ request: { intent }, frontends, backends }: ClusterView): ClusterNode[] {
+  const startsContainers = intent === 'start' || intent === 'restart' || intent === 'reboot';
+  const startsOnMovedFolder = (node: FeNode | BeNode) => startsContainers && foldersMovedByHand(node).length > 0;
+  const restartsOnLostData = (node: FeNode | BeNode) => intent === 'restart' && isRunningWithLostData(node);
+
   return [...frontends, ...backends].filter(
-    node =>
-      node.isSelectedForRun &&
-      ((starts && foldersMovedByHand(node).length > 0) || (intent === 'restart' && isRunningWithLostData(node))),
+    node => node.isSelectedForRun && (startsOnMovedFolder(node) || restartsOnLostData(node)),
   );
 }
 
 /** Returns the problems of the conditions that the machine fails for its upcoming task, worded as in `doctor`. */
 function unmetConditions(
-  v: ClusterView,
+  view: ClusterView,
   { host, machine }: ReachedMachine,
   conditions: readonly MachineCondition[],
 ): readonly Refusal[] {
-  const examined = { host, machine, fleet: v };
-  const needed = conditions.filter(({ checkedBefore, appliesTo }) =>
-    tasksOf(v.request, { host, machine }, appliesTo).some(task => task === checkedBefore),
+  const dueConditions = conditions.filter(({ checkedBefore, appliesTo }) =>
+    tasksOnMachine(view.request, { host, machine }, appliesTo).some(task => task === checkedBefore),
   );
-  return blockingConditionProblems(
-    host.address,
-    needed.flatMap(condition => evaluateCondition(condition, examined) ?? []),
-  );
+
+  const examined = { host, machine, fleet: view };
+  const findings = dueConditions.flatMap(condition => evaluateCondition(condition, examined) ?? []);
+  return blockingConditionProblems(host.address, findings);
 }
 
 /**
@@ -150,26 +161,32 @@ function unmetConditions(
  * an FE's start counts as a start. Starting nodes without new files counts as a change only if `deploy_dir` is
  * unwritable, so that a broken data disk does not keep the machine's other nodes down.
  */
-function tasksOf(
+function tasksOnMachine(
   request: RunRequest,
   { host, machine }: ReachedMachine,
-  on: MachineCondition['appliesTo'],
+  appliesTo: MachineCondition['appliesTo'],
 ): readonly DeployTaskOnMachine[] {
-  const task = TASK_BY_INTENT[request.intent];
-  const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {
-    if (!requestIncludesService(request, name) || (on === 'fe' && kind !== 'fe')) return false;
-    const container = machine.containers.find(({ service }) => service === name) ?? null;
-    if (task === 'deploy') return !isContainerRunning({ container }) || container?.digest !== digest;
-    // Conditions judge what cluster.yaml declares, and a restart keeps the definition that the container has.
-    return task === 'restart' && container?.digest === digest;
-  });
-  const isClosed = machine.disks.some(({ path, access }) => path === host.deploy_dir && access !== 'writable');
-  const changes = (task === 'deploy' && staleFiles(host, machine).length > 0) || (starts && isClosed);
-  return ['anything', ...(changes ? (['change'] as const) : []), ...(starts ? (['start'] as const) : [])];
-}
+  const runTask = TASK_BY_INTENT[request.intent];
 
-const withRoot = (all: readonly ReachedMachine[]): ReachedMachine[] =>
-  all.filter(({ host, machine }) => !sshUserLacksRoot(host, machine));
+  const startsNode = nodeServicesOf(host).some(({ kind, name, digest }) => {
+    if (!requestIncludesService(request, name) || (appliesTo === 'fe' && kind !== 'fe')) return false;
+
+    const container = machine.containers.find(({ service }) => service === name) ?? null;
+    const hasDeclaredDefinition = container?.digest === digest;
+    if (runTask === 'deploy') return !isContainerRunning({ container }) || !hasDeclaredDefinition;
+    // Conditions judge what cluster.yaml declares, and a restart keeps the definition that the container has.
+    return runTask === 'restart' && hasDeclaredDefinition;
+  });
+  const writesFiles = runTask === 'deploy' && staleFiles(host, machine).length > 0;
+  const isDeployDirUnwritable = machine.disks.some(
+    ({ path, access }) => path === host.deploy_dir && access !== 'writable',
+  );
+
+  const tasks: DeployTaskOnMachine[] = ['anything'];
+  if (writesFiles || (startsNode && isDeployDirUnwritable)) tasks.push('change');
+  if (startsNode) tasks.push('start');
+  return tasks;
+}
 
 interface CachedProblems {
   readonly host: CompiledHost;
@@ -181,29 +198,39 @@ interface CachedProblems {
 /** Caches the problems of each observed machine, because the planner asks often and most machines do not change. */
 const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
 
-const ofMachines: Guard = (v, chosen) => chosen.flatMap(one => ofMachine(one, v));
+const unfitMachines: Guard = (view, chosen) => chosen.flatMap(machine => cachedProblemsOfMachine(view, machine));
 
-function ofMachine(one: ReachedMachine, v: ClusterView): readonly Refusal[] {
-  const { host, machine } = one;
-  const { request } = v;
-  const { leaving_hosts } = v.world;
-  const before = problemCache.get(machine);
-  if (before?.host === host && before.leavingHosts === leaving_hosts && before.request === request)
-    return before.problems;
-  // A failed step on a machine without FE or BE does not harm the cluster, so its conditions are not checked.
-  const isNeeded = !hasNoNodes(host) || leaving_hosts.some(({ address }) => address === host.address);
-  const isDeploy = TASK_BY_INTENT[request.intent] === 'deploy';
-  const undeclared = isDeploy ? undeclaredContainers(one, v) : [];
-  const conditions = isDeploy ? PER_MACHINE_CONDITIONS : CONDITIONS_OF_EXISTING_CONTAINERS;
-  const lacking = isNeeded || !isDeploy ? unmetConditions(v, one, conditions) : [];
-  const problems = [
-    ...lacking.filter(blocksWholeDeploy).map(blockingRun),
-    ...undeclared,
-    ...lacking.filter(one => !blocksWholeDeploy(one)),
-    ...(isNeeded && isDeploy ? unmovableDataProblems(host, machine, request) : []),
-  ];
-  problemCache.set(machine, { host, leavingHosts: leaving_hosts, request, problems });
+function cachedProblemsOfMachine(view: ClusterView, reached: ReachedMachine): readonly Refusal[] {
+  const { host, machine } = reached;
+  const { request } = view;
+  const leavingHosts = view.world.leaving_hosts;
+
+  const cached = problemCache.get(machine);
+  const isCacheValid = cached?.host === host && cached.leavingHosts === leavingHosts && cached.request === request;
+  if (isCacheValid) return cached.problems;
+
+  const problems = problemsOfMachine(view, reached);
+  problemCache.set(machine, { host, leavingHosts, request, problems });
   return problems;
+}
+
+function problemsOfMachine(view: ClusterView, reached: ReachedMachine): readonly Refusal[] {
+  const { host, machine } = reached;
+  const isDeploy = TASK_BY_INTENT[view.request.intent] === 'deploy';
+
+  // A failed step on a machine without FE or BE does not harm the cluster, so its conditions are not checked.
+  const isLeavingHost = ({ address }: CompiledHost) => address === host.address;
+  const mayHaveNodes = !hasNoNodes(host) || view.world.leaving_hosts.some(isLeavingHost);
+  if (isDeploy && !mayHaveNodes) return undeclaredContainerProblems(view, reached);
+
+  const conditions = isDeploy ? PER_MACHINE_CONDITIONS : CONDITIONS_OF_EXISTING_CONTAINERS;
+  const conditionProblems = unmetConditions(view, reached, conditions);
+  return [
+    ...conditionProblems.filter(blocksWholeDeploy).map(asBlockingRun),
+    ...(isDeploy ? undeclaredContainerProblems(view, reached) : []),
+    ...conditionProblems.filter(problem => !blocksWholeDeploy(problem)),
+    ...(isDeploy ? unmovableDataProblems(host, machine, view.request) : []),
+  ];
 }
 
 /** Whether the problem is a StarRocks that this tool did not start: cluster.yaml may then name the wrong machines. */
@@ -211,125 +238,135 @@ const blocksWholeDeploy = ({ code }: Refusal): boolean => code === 'E_FOREIGN_ST
 
 /** Conditions that a normal observation of one machine can decide. */
 const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
-  one =>
-    one.factCommands === null &&
-    one.checkedBefore !== null &&
-    one !== NOT_IN_OTHER_CLUSTER &&
-    one !== CLOCK_MATCHES_FRONTENDS,
+  condition =>
+    condition.factCommands === null &&
+    condition.checkedBefore !== null &&
+    condition !== NOT_IN_OTHER_CLUSTER &&
+    condition !== CLOCK_MATCHES_FRONTENDS,
 );
 
 /** Leaves out what only a new container needs, such as Compose, free ports and the declared memory and files. */
 const CONDITIONS_OF_EXISTING_CONTAINERS = PER_MACHINE_CONDITIONS.filter(
-  one => one === DOCKER_WORKS || (one.checkedBefore !== 'anything' && one !== MOUNTED_FILES_EXIST),
+  condition =>
+    condition === DOCKER_WORKS || (condition.checkedBefore !== 'anything' && condition !== MOUNTED_FILES_EXIST),
 );
 
+const lacksRoot = ({ host, machine }: ReachedMachine): boolean => sshUserLacksRoot(host, machine);
+
 /** Reports the machines whose SSH user lacks root rights, with one problem for each user name. */
-function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Refusal[] {
-  const found = all.filter(({ host, machine }) => sshUserLacksRoot(host, machine));
-  const first = new Map(found.map(one => [one.host.ssh.user, one]));
-  return [...first.values()].flatMap(one => {
-    const same = found.filter(({ host }) => host.ssh.user === one.host.ssh.user).map(({ host }) => host.address);
-    return unmetConditions(v, one, [HAS_ROOT_RIGHTS]).map(problem => ({
-      ...blockingRun(problem),
-      host: same.length === 1 ? problem.host : null,
-      message: problem.message.replace(one.host.address, same.join(', ')),
+function missingRootProblems(view: ClusterView, machines: readonly ReachedMachine[]): Refusal[] {
+  const withoutRoot = machines.filter(lacksRoot);
+  const exampleByUser = new Map(withoutRoot.map(reached => [reached.host.ssh.user, reached]));
+
+  return [...exampleByUser].flatMap(([user, example]) => {
+    const addresses = withoutRoot.filter(({ host }) => host.ssh.user === user).map(({ host }) => host.address);
+    return unmetConditions(view, example, [HAS_ROOT_RIGHTS]).map(problem => ({
+      ...asBlockingRun(problem),
+      host: addresses.length === 1 ? problem.host : null,
+      message: problem.message.replace(example.host.address, addresses.join(', ')),
     }));
   });
 }
 
 /** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
-const clocks: Guard = (v, chosen) =>
-  requestIncludesService(v.request, 'starrocks-fe')
-    ? chosen
-        .flatMap(one => unmetConditions(v, one, [CLOCK_MATCHES_FRONTENDS]))
-        .slice(0, 1)
-        .map(blockingRun)
-    : [];
+const clocks: Guard = (view, chosen) => {
+  if (!requestIncludesService(view.request, 'starrocks-fe')) return [];
+
+  const [firstProblem] = chosen.flatMap(machine => unmetConditions(view, machine, [CLOCK_MATCHES_FRONTENDS]));
+  return firstProblem === undefined ? [] : [asBlockingRun(firstProblem)];
+};
 
 /** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
-const unknownMembers: Guard = v =>
+const unknownMembers: Guard = view => {
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
-  (didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v)).map(one =>
-    planProblem(one.code, machineAddressOfMember(one), one.message, one),
+  if (didForeignStarRocksAnswer(view)) return [];
+
+  return undeclaredMembers(view).map(member =>
+    planProblem(member.code, machineAddressOfMember(member), member.message, member),
   );
+};
 
 /** `register` would add such a BE a second time, and `recover` would not see its tablets. */
-const movedBackendPorts: Guard = (v, chosen) =>
-  ['register', 'recover'].includes(v.request.intent)
-    ? unknownMembers(v, chosen).filter(({ code }) => code === 'E_BE_PORT_MOVED')
-    : [];
+const movedBackendPorts: Guard = (view, chosen) => {
+  if (!['register', 'recover'].includes(view.request.intent)) return [];
+  return unknownMembers(view, chosen).filter(({ code }) => code === 'E_BE_PORT_MOVED');
+};
 
 /** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */
-const movedFrontendPorts: Guard = v => {
-  const { http_port, query_port, edit_log_port } = v.desired.fe_ports;
-  const elsewhere = frontendsAtOtherQueryPort(allFrontends(v), v.desired.fe_ports);
-  return allFrontends(v).flatMap(node => {
+const movedFrontendPorts: Guard = view => {
+  const { http_port, query_port, edit_log_port } = view.desired.fe_ports;
+  const atOtherQueryPort = frontendsAtOtherQueryPort(allFrontends(view), view.desired.fe_ports);
+
+  return allFrontends(view).flatMap(node => {
+    const { address } = node.host;
+
     // A leaving FE has the ports of an earlier commit.
     const hasDeclaredPort = isContainerUpToDate(node) && node.service.ports.query_port === query_port;
-    const advice = (name: 'query_port' | 'http_port', port: number | null) =>
-      way`All FEs must use the same ports, so the ports cannot change one FE at a time. ${revertKey('ports', howToPutPortBack(name, port))}.`;
-    if (elsewhere.includes(node) && node.isSelectedForRun && !hasDeclaredPort) {
-      const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
-      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice('query_port', null))];
+    if (atOtherQueryPort.includes(node) && node.isSelectedForRun && !hasDeclaredPort) {
+      const message = `The FE of ${address} is healthy but does not answer on query_port ${query_port}.`;
+      return [planProblem('E_FE_PORT_MOVED', address, message, adviceToPutPortBack('query_port', null))];
     }
+
     if (node.row !== null && node.row.edit_log_port !== edit_log_port) {
-      const { message, ...putBack } = otherEditLogPort(v, node.row);
-      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, putBack)];
+      const { message, ...advice } = otherEditLogPort(view, node.row);
+      return [planProblem('E_FE_PORT_MOVED', address, message, advice)];
     }
-    const asked = Number(node.row?.raw_columns['HttpPort'] ?? 0);
-    if (asked <= 0 || asked === http_port) return [];
-    const message = `The FE of ${node.host.address} is registered with http_port ${asked}, and cluster.yaml says ${http_port}.`;
-    return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice('http_port', asked))];
+
+    const registeredPort = Number(node.row?.raw_columns['HttpPort'] ?? 0);
+    if (registeredPort <= 0 || registeredPort === http_port) return [];
+    const message = `The FE of ${address} is registered with http_port ${registeredPort}, and cluster.yaml says ${http_port}.`;
+    return [planProblem('E_FE_PORT_MOVED', address, message, adviceToPutPortBack('http_port', registeredPort))];
   });
 };
 
+const adviceToPutPortBack = (name: 'query_port' | 'http_port', port: number | null): Advice =>
+  way`All FEs must use the same ports, so the ports cannot change one FE at a time. ${revertKey('ports', howToPutPortBack(name, port))}.`;
+
 /** Without a leader, only an FE's name shows the edit_log_port with which it can start: `10.0.0.1_9010_1700000000000`. */
-const movedJournalPort: Guard = ({ rows, request, frontends }) =>
-  (rows === null && ['converge', 'recover'].includes(request.intent) ? frontends : []).flatMap(
-    ({ host, service, machine }) => {
-      const [, port] = /_(\d{1,5})(?:_\d+)?$/.exec(machine?.fe.node_name ?? '') ?? [];
-      if (port === undefined || Number(port) === service.ports.edit_log_port) return [];
-      const message = `The metadata on ${host.address} has edit_log_port ${port}, and cluster.yaml says ${service.ports.edit_log_port}.`;
-      return planProblem('E_FE_PORT_MOVED', host.address, message, way`${oldPort('edit_log_port', Number(port))}.`);
-    },
+const movedJournalPort: Guard = ({ rows, request, frontends }) => {
+  if (rows !== null || !['converge', 'recover'].includes(request.intent)) return [];
+
+  return frontends.flatMap(({ host, service, machine }) => {
+    const declaredPort = service.ports.edit_log_port;
+    const portInName = /_(\d{1,5})(?:_\d+)?$/.exec(machine?.fe.node_name ?? '')?.[1];
+    if (portInName === undefined || Number(portInName) === declaredPort) return [];
+
+    const message = `The metadata on ${host.address} has edit_log_port ${portInName}, and cluster.yaml says ${declaredPort}.`;
+    return planProblem('E_FE_PORT_MOVED', host.address, message, way`${oldPort('edit_log_port', Number(portInName))}.`);
+  });
+};
+
+/** Refuses to deploy beside a node's container that neither cluster.yaml nor its history in git names. */
+function undeclaredContainerProblems(view: ClusterView, { host, machine }: ReachedMachine): Refusal[] {
+  const formerDeclarations = view.world.leaving_hosts.filter(({ address }) => address === host.address);
+  const knownNames = new Set<string>([host, ...formerDeclarations].flatMap(nodeServicesOf).map(({ name }) => name));
+  const undeclared = machine.containers.filter(
+    ({ service }) => !knownNames.has(service) && !isProxyOrMonitoringService(service),
   );
 
-const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
-  const here = [host, ...v.world.leaving_hosts.filter(one => one.address === host.address)];
-  const named = new Set<string>(here.flatMap(nodeServicesOf).map(({ name }) => name));
-  return machine.containers
-    .filter(({ service }) => !named.has(service) && !isProxyOrMonitoringService(service))
-    .map(container =>
-      planProblem(
-        'E_UNDECLARED',
-        host.address,
-        `${container.service} exists on ${host.address}, but it is neither in cluster.yaml nor in its git history.`,
-        anyOf(
-          singleWay({ edit: 'revert' }, 'Add it to cluster.yaml,'),
-          way`or ${byHand('remove-container', 'remove that container by hand')} if the cluster does not need it.`,
-        ),
-      ),
+  return undeclared.map(container => {
+    const message = `${container.service} exists on ${host.address}, but it is neither in cluster.yaml nor in its git history.`;
+    const advice = anyOf(
+      singleWay({ edit: 'revert' }, 'Add it to cluster.yaml,'),
+      way`or ${byHand('remove-container', 'remove that container by hand')} if the cluster does not need it.`,
     );
-};
+    return planProblem('E_UNDECLARED', host.address, message, advice);
+  });
+}
 
 /**
  * Refuses an empty BE that is registered under another name of its machine. Its start script would register it by the
  * address in cluster.yaml, and the cluster would have it twice.
  */
-const emptyByAnotherName: Guard = v =>
-  v.backends.flatMap(node => {
+const emptyBackendsUnderOtherName: Guard = view =>
+  view.backends.flatMap(node => {
     const { host, service, row } = node;
     if (row?.registered_host === undefined || node.machine === null || clusterIdOf(node) !== null) return [];
-    const rename = renameHostSql('BACKEND', row.registered_host, host.address);
+
     const message = `${service.name} on ${host.address} is registered as ${row.registered_host}, and has no data there.`;
-    return [
-      planProblem(
-        'E_RENAMED',
-        host.address,
-        message,
-        way`Give it the address of cluster.yaml, ${byHand('other', `\`${rename}\``)}, and ${DEPLOY}.`,
-      ),
-    ];
+    const renameHost = byHand('other', `\`${renameHostSql('BACKEND', row.registered_host, host.address)}\``);
+    const advice = way`Give it the address of cluster.yaml, ${renameHost}, and ${DEPLOY}.`;
+    return [planProblem('E_RENAMED', host.address, message, advice)];
   });
 
 /**
@@ -340,10 +377,10 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
   anything: [
     clonedMachineProblems,
     // The conditions of a machine depend on the task there.
-    ofMachines,
+    unfitMachines,
     foreignDataProblems,
     misplacedDataProblems,
-    emptyByAnotherName,
+    emptyBackendsUnderOtherName,
     movedJournalPort,
     movedBackendPorts,
     addressChangeProblems,
@@ -363,30 +400,25 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
  * Refuses a change of where the cluster keeps its data. An FE exits if its run mode differs from that of its metadata,
  * and tables stay where they were created.
  */
-function storageMismatchProblems(v: ClusterView): readonly Refusal[] {
-  const wanted = v.desired.shared_data;
-  const founded = v.frontends.find(hasWholeFolders);
-  const isShared = founded?.machine?.fe.shared_data === true;
-  if (founded !== undefined && isShared !== (wanted !== undefined)) {
-    return [
-      planProblem(
-        'E_OTHER_STORAGE',
-        founded.host.address,
-        isShared
-          ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
-          : 'The cluster keeps its data on BEs, but cluster.yaml has `shared_data`.',
-        way`${revertKey('shared_data', isShared ? 'put `shared_data` back' : 'delete `shared_data`')}. A cluster cannot change this: bootstrap a new one on other machines, and copy the tables.`,
-      ),
-    ];
+function storageMismatchProblems(view: ClusterView): readonly Refusal[] {
+  const declaredStorage = view.desired.shared_data;
+
+  const frontendWithMetadata = view.frontends.find(hasWholeFolders);
+  const declaresObjectStorage = declaredStorage !== undefined;
+  const usesObjectStorage = frontendWithMetadata?.machine?.fe.shared_data === true;
+  if (frontendWithMetadata !== undefined && usesObjectStorage !== declaresObjectStorage) {
+    const message = usesObjectStorage
+      ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
+      : 'The cluster keeps its data on BEs, but cluster.yaml has `shared_data`.';
+    const revert = revertKey('shared_data', usesObjectStorage ? 'put `shared_data` back' : 'delete `shared_data`');
+    const advice = way`${revert}. A cluster cannot change this: bootstrap a new one on other machines, and copy the tables.`;
+    return [planProblem('E_OTHER_STORAGE', frontendWithMetadata.host.address, message, advice)];
   }
-  const there = v.rows?.volume;
-  if (wanted === undefined || there == null || there.location === wanted.location) return [];
-  return [
-    planProblem(
-      'E_OTHER_STORAGE',
-      null,
-      `The cluster keeps its data in ${there.location}, but cluster.yaml says ${wanted.location}.`,
-      way`${revertKey('shared_data.location', 'put the old location back')}: a deploy moves no data between buckets. For another one, bootstrap a new cluster, and copy the tables.`,
-    ),
-  ];
+
+  const volume = view.rows?.volume;
+  if (declaredStorage === undefined || volume == null || volume.location === declaredStorage.location) return [];
+
+  const message = `The cluster keeps its data in ${volume.location}, but cluster.yaml says ${declaredStorage.location}.`;
+  const advice = way`${revertKey('shared_data.location', 'put the old location back')}: a deploy moves no data between buckets. For another one, bootstrap a new cluster, and copy the tables.`;
+  return [planProblem('E_OTHER_STORAGE', null, message, advice)];
 }

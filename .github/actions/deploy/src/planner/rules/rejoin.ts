@@ -67,208 +67,259 @@ import { hasWrongData } from './wrong-data.ts';
  * moves aside, and its container stays as it is. A node that works is left alone, so the run may be repeated.
  */
 
-const chosenNodes = (v: ClusterView): (FeNode | BeNode)[] =>
-  [...v.frontends, ...v.backends].filter(node => node.isSelectedForRun);
+const chosenNodes = (view: ClusterView): (FeNode | BeNode)[] =>
+  [...view.frontends, ...view.backends].filter(node => node.isSelectedForRun);
 
 /** Returns the chosen BE while it is down: the rules then need to know which other BEs have its tablets. */
-export function backendToRejoin(v: ClusterView): BeNode | null {
-  const [node, ...more] = chosenNodes(v);
-  return node !== undefined && more.length === 0 && !isFrontend(node) && isDown(node) ? node : null;
+export function backendToRejoin(view: ClusterView): BeNode | null {
+  const chosen = chosenNodes(view);
+  const [node] = chosen;
+  if (node === undefined || chosen.length > 1) return null;
+
+  return !isFrontend(node) && isDown(node) ? node : null;
 }
 
-export function refuseRejoinRule(v: ClusterView): PlannerDecision | null {
-  const chosen = chosenNodes(v);
+export function refuseRejoinRule(view: ClusterView): PlannerDecision | null {
+  const chosen = chosenNodes(view);
   const [node] = chosen;
-  if (node === undefined || chosen.length > 1 || v.request.hosts === null) {
-    const keys = chosen.map(({ key }) => key);
-    const message =
-      v.request.hosts === null
-        ? 'rejoin takes one node, and no host is chosen.'
-        : `rejoin takes one node, and ${keys.length === 0 ? 'none is' : `${abbreviateList(keys, 3)} are`} chosen.`;
+  if (node === undefined || chosen.length > 1 || view.request.hosts === null) {
+    const message = `rejoin takes one node, and ${describeChoice(view, chosen)}.`;
     const advice = singleWay(
       { run: 'rejoin' },
       'Name one host that is not in maintenance (--hosts), and its service (--service).',
     );
     return refuseIfAnyProblems([planProblem('E_INPUT', null, message, advice)]);
   }
+
   // A fault in the node's data is no obstacle here: that data moves aside, and the other nodes are checked anyway.
-  const unsafe = refusalsOfRun(v).filter(({ blocks }) => blocks !== 'start');
-  return refuseIfAnyProblems(unsafe.length > 0 ? unsafe : whyNodeIsUnfit(v, node));
+  const refusals = refusalsOfRun(view).filter(({ blocks }) => blocks !== 'start');
+  return refuseIfAnyProblems(refusals.length > 0 ? refusals : whyNodeIsUnfit(view, node));
 }
 
-const cannotRejoin = (node: ClusterNode, code: Problem['code'], why: string, advice: Advice): Refusal[] => [
-  startProblem(node, code, `${node.key} cannot rejoin: ${why}.`, advice),
+function describeChoice({ request }: ClusterView, chosen: readonly ClusterNode[]): string {
+  if (request.hosts === null) return 'no host is chosen';
+  if (chosen.length === 0) return 'none is chosen';
+
+  const keys = chosen.map(({ key }) => key);
+  return `${abbreviateList(keys, 3)} are chosen`;
+}
+
+const cannotRejoin = (node: ClusterNode, code: Problem['code'], reason: string, advice: Advice): Refusal[] => [
+  startProblem(node, code, `${node.key} cannot rejoin: ${reason}.`, advice),
 ];
 
-function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Refusal[] {
-  const unfit = (why: string, advice: Advice) => cannotRejoin(node, 'E_REJOIN', why, advice);
-  if (!isFrontend(node) && isComputeNode(node))
-    return unfit('a compute node has only a cache', way`Restart it: ${command('restart', placeOfNode(node))}.`);
-  if (isUnderWay(v, node)) return [];
-  if (node.machine === null) return unfit('its machine does not answer', adviceForAbsentMachine(node.host, v));
-  if (v.rows === null) {
-    const isStartEnough =
-      canElectLeaderWithout(
-        v,
-        v.frontends.filter(one => one === node || isCrashLooping(one)),
-      ) && v.frontends.some(one => one !== node && one.state.process === 'stopped');
-    const advice = isStartEnough
-      ? anyOf(way`Start the other followers first: ${command('start')}.`, DIAGNOSE)
-      : way`Start the other followers first: ${command('diagnose')} says why they are down.`;
-    return cannotRejoin(node, 'E_NO_LEADER', 'no leader answers, so its data may be the newest', advice);
+function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
+  const refuse = (reason: string, advice: Advice) => cannotRejoin(node, 'E_REJOIN', reason, advice);
+
+  if (!isFrontend(node) && isComputeNode(node)) {
+    return refuse('a compute node has only a cache', way`Restart it: ${command('restart', placeOfNode(node))}.`);
   }
-  if (node.container === null) return unfit('it has no container', way`${DEPLOY}.`);
-  if (node.row === null) return unfit('it is not registered', way`${DEPLOY}.`);
+  if (isRejoinUnderWay(view, node)) return [];
+
+  if (node.machine === null) return refuse('its machine does not answer', adviceForAbsentMachine(node.host, view));
+  if (view.rows === null) {
+    const reason = 'no leader answers, so its data may be the newest';
+    return cannotRejoin(node, 'E_NO_LEADER', reason, adviceToStartFollowers(view, node));
+  }
+  if (node.container === null) return refuse('it has no container', way`${DEPLOY}.`);
+  if (node.row === null) return refuse('it is not registered', way`${DEPLOY}.`);
+
   const revert = revertOfChangedFolders(node);
-  if (revert !== null)
-    return unfit('cluster.yaml names other data folders than it has', way`Until it works again, ${revert}.`);
-  if (isRunningWithLostData(node)) return unfit('it still runs', way`${DEPLOY}: that stops it. Then ${RUN_AGAIN}.`);
-  if ((!isAnswering(node) || hasWrongData(v, node)) && !isDown(node)) {
-    return unfit(
-      'it runs, and may only be slow',
-      way`If it hangs, stop it first: ${command('stop', placeOfNode(node))}.`,
-    );
+  if (revert !== null) {
+    return refuse('cluster.yaml names other data folders than it has', way`Until it works again, ${revert}.`);
   }
+
+  if (isRunningWithLostData(node)) return refuse('it still runs', way`${DEPLOY}: that stops it. Then ${RUN_AGAIN}.`);
+
+  const seemsBroken = !isAnswering(node) || hasWrongData(view, node);
+  if (seemsBroken && !isDown(node)) {
+    const advice = way`If it hangs, stop it first: ${command('stop', placeOfNode(node))}.`;
+    return refuse('it runs, and may only be slow', advice);
+  }
+
   return [];
 }
 
-/** Whether this run or a killed one has started the node without data, so that it only needs time. */
-const isUnderWay = (v: ClusterView, node: ClusterNode): boolean =>
-  v.progress.started_nodes[node.key] !== undefined || isFillingUp(node);
+function adviceToStartFollowers(view: ClusterView, brokenNode: FeNode | BeNode): Advice {
+  const unusable = view.frontends.filter(frontend => frontend === brokenNode || isCrashLooping(frontend));
+  const isOtherStopped = view.frontends.some(
+    frontend => frontend !== brokenNode && frontend.state.process === 'stopped',
+  );
 
-export function rejoinNodeRule(v: ClusterView): PlannerDecision | null {
-  const [node] = chosenNodes(v);
+  const isStartEnough = canElectLeaderWithout(view, unusable) && isOtherStopped;
+  return isStartEnough
+    ? anyOf(way`Start the other followers first: ${command('start')}.`, DIAGNOSE)
+    : way`Start the other followers first: ${command('diagnose')} says why they are down.`;
+}
+
+/** Whether this run or a killed one has started the node without data, so that it only needs time. */
+const isRejoinUnderWay = (view: ClusterView, node: ClusterNode): boolean =>
+  view.progress.started_nodes[node.key] !== undefined || isFillingUp(node);
+
+export function rejoinNodeRule(view: ClusterView): PlannerDecision | null {
+  const [node] = chosenNodes(view);
   if (node === undefined || isServing(node)) return null;
-  if (isUnderWay(v, node) || !isDown(node)) return awaitNodes(v, [node]);
-  return isFrontend(node) ? rejoinFrontend(v, node) : rejoinBackend(v, node);
+  if (isRejoinUnderWay(view, node) || !isDown(node)) return awaitNodes(view, [node]);
+
+  return isFrontend(node) ? rejoinFrontend(view, node) : rejoinBackend(view, node);
 }
 
 function refuseUnmounted(node: ClusterNode): PlannerDecision | null {
-  const absent = dataPathsOf(node).filter(path => node.machine?.unmounted_folders?.includes(path));
-  if (absent.length === 0) return null;
-  const why = `/etc/fstab has a disk for ${absent.join(' and ')}, and it is not mounted`;
-  return refuseIfAnyProblems(cannotRejoin(node, 'E_NOT_MOUNTED', why, way`${MOUNT_IT}: its data may be intact.`));
+  const unmountedFolders = dataPathsOf(node).filter(path => node.machine?.unmounted_folders?.includes(path));
+  if (unmountedFolders.length === 0) return null;
+
+  const reason = `/etc/fstab has a disk for ${unmountedFolders.join(' and ')}, and it is not mounted`;
+  return refuseIfAnyProblems(cannotRejoin(node, 'E_NOT_MOUNTED', reason, way`${MOUNT_IT}: its data may be intact.`));
 }
 
-const rejoinWave = (node: ClusterNode, reason: string, aside: readonly Operation[], gates: readonly SafetyGate[]) =>
-  runStepsDecisionOrNull('rejoin a node', [
-    nodeStep(node, 'rejoin', reason, [stopOperation(node), ...aside, restartOperation(node)], gates),
-  ]);
+function rejoinWave(
+  node: ClusterNode,
+  reason: string,
+  whileStopped: readonly Operation[],
+  gates: readonly SafetyGate[],
+): PlannerDecision | null {
+  const operations = [stopOperation(node), ...whileStopped, restartOperation(node)];
+  return runStepsDecisionOrNull('rejoin a node', [nodeStep(node, 'rejoin', reason, operations, gates)]);
+}
 
-function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
-  const { address: host } = node.host;
+function rejoinFrontend(view: ClusterView, node: FeNode): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'fit-majority', node: node.key };
-  const why = whyGateFails(gate, v);
-  if (why !== null) return refuseIfAnyProblems(cannotRejoin(node, 'E_QUORUM', why, adviceForOtherFrontends(v, node)));
+  const obstacle = whyGateFails(gate, view);
+  if (obstacle !== null) {
+    return refuseIfAnyProblems(cannotRejoin(node, 'E_QUORUM', obstacle, adviceForOtherFrontends(view, node)));
+  }
+
+  const refusal = refuseUnmounted(node) ?? refuseIfAnyProblems(frontendMachineProblems(view, node));
+  if (refusal !== null) return refusal;
+
+  const { address } = node.host;
   const isEmpty = hasEmptyFolders(node);
   // The list of FEs comes first: the founding FE must never find itself empty and alone.
-  const operations: Operation[] = [
-    { kind: 'writeState', host, peers: peerFrontendsFor(v, host) },
-    ...(isEmpty ? [] : [asideMetadataOperation(node, 'rejoin')]),
-    ...(node.state.data !== 'foreign' ? [] : [retireOperation(node)]),
-  ];
+  const operations: Operation[] = [{ kind: 'writeState', host: address, peers: peerFrontendsFor(view, address) }];
+  if (!isEmpty) operations.push(asideMetadataOperation(node, 'rejoin'));
+  if (node.state.data === 'foreign') operations.push(retireOperation(node));
+
   const reason = `its metadata ${isEmpty ? 'is empty' : 'moves aside'}, and it copies that of the leader`;
-  return (
-    refuseUnmounted(node) ??
-    refuseIfAnyProblems(frontendMachineProblems(v, node)) ??
-    rejoinWave(node, reason, operations, [gate])
-  );
+  return rejoinWave(node, reason, operations, [gate]);
 }
 
-function frontendMachineProblems(v: ClusterView, node: FeNode): Refusal[] {
+function frontendMachineProblems(view: ClusterView, node: FeNode): Refusal[] {
   const { machine } = node;
   if (machine === null) return [];
+
   const [folder] = dataPathsOf(node);
-  if (
-    !hasEmptyFolders(node) &&
-    machine.disks.some(({ path, mount_point }) => path === folder && mount_point === folder)
-  ) {
+  const isMountPoint = machine.disks.some(({ path, mount_point }) => path === folder && mount_point === folder);
+  if (isMountPoint && !hasEmptyFolders(node)) {
     const advice = way`${byHand('move-data-aside', 'stop the FE, move everything in that folder to another disk')}, and ${RUN_AGAIN}.`;
     return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, advice);
   }
-  const trouble = whyNodeCouldNotStart(v, node);
-  return trouble === null ? [] : [startProblem(node, 'E_REJOIN', trouble.message, trouble.check.advice)];
+
+  const obstacle = whyNodeCouldNotStart(view, node);
+  return obstacle === null ? [] : [startProblem(node, 'E_REJOIN', obstacle.message, obstacle.check.advice)];
 }
 
-function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
-  const why = whyGateFails({ kind: 'replicas-elsewhere', node: node.key }, v);
+function rejoinBackend(view: ClusterView, node: BeNode): PlannerDecision | null {
+  const unmountedRefusal = refuseUnmounted(node);
+  if (unmountedRefusal !== null) return unmountedRefusal;
+
+  const obstacle = whyGateFails({ kind: 'replicas-elsewhere', node: node.key }, view);
+  if (obstacle !== null) {
+    return refuseIfAnyProblems(cannotRejoin(node, 'E_ONLY_REPLICA', obstacle, adviceForNeededData(view, node)));
+  }
+
+  const diskRefusal = refuseIfAnyProblems(storageDiskProblems(view, node));
+  if (diskRefusal !== null) return diskRefusal;
+
   const folders = dataPathsOf(node);
-  const aside: Operation = { kind: 'asideStorage', host: node.host.address, service: node.service.name, folders };
+  const moveAside: Operation = { kind: 'asideStorage', host: node.host.address, service: node.service.name, folders };
   const reason = `its data moves aside, and it copies ${plural(node.row?.tablet_num ?? 0, 'tablet')} from other BEs`;
-  return (
-    refuseUnmounted(node) ??
-    refuseIfAnyProblems(why === null ? storageDiskProblems(v, node) : dataIsNeeded(v, node, why)) ??
-    rejoinWave(node, reason, [aside], [])
-  );
+  return rejoinWave(node, reason, [moveAside], []);
 }
 
-function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Refusal[] {
-  const refuse = (advice: Advice) => cannotRejoin(node, 'E_ONLY_REPLICA', why, advice);
-  if (!allTabletGroups(v.world.replicas).known)
-    return refuse(way`The leader did not show all tables. ${RUN_AGAIN}, with \`--timeouts query=300\` if it is slow.`);
-  const early = allBackends(v).find(awaitsTabletReport);
-  if (early !== undefined)
-    return refuse(way`${waiting('wait a minute')}, and ${RUN_AGAIN}: ${early.key} has yet to confirm its tablets.`);
-  const listed = blacklistedBackends(v).find(isServing);
-  if (listed !== undefined)
-    return refuse(
-      adviceForUnhealthyMember(v, [listed]) ?? way`${listed.key} is on a blacklist. ${DEPLOY}, and ${RUN_AGAIN}.`,
+/** Returns the advice for a BE whose tablets the other BEs are not known to have. */
+function adviceForNeededData(view: ClusterView, node: BeNode): Advice {
+  if (!allTabletGroups(view.world.replicas).known) {
+    return way`The leader did not show all tables. ${RUN_AGAIN}, with \`--timeouts query=300\` if it is slow.`;
+  }
+
+  const unconfirmed = allBackends(view).find(awaitsTabletReport);
+  if (unconfirmed !== undefined) {
+    return way`${waiting('wait a minute')}, and ${RUN_AGAIN}: ${unconfirmed.key} has yet to confirm its tablets.`;
+  }
+
+  const blacklisted = blacklistedBackends(view).find(isServing);
+  if (blacklisted !== undefined) {
+    return (
+      adviceForUnhealthyMember(view, [blacklisted]) ??
+      way`${blacklisted.key} is on a blacklist. ${DEPLOY}, and ${RUN_AGAIN}.`
     );
-  return refuse(
-    anyOf(
-      adviceForUnhealthyMember(
-        v,
-        v.backends.filter(one => one !== node),
-      ),
-      way`If a table has no other replica, ${byHand('drop-tables', 'drop it')}, ${RUN_AGAIN}, and ${RESTORE_TABLES}.`,
-    ),
+  }
+
+  const otherBackends = view.backends.filter(backend => backend !== node);
+  return anyOf(
+    adviceForUnhealthyMember(view, otherBackends),
+    way`If a table has no other replica, ${byHand('drop-tables', 'drop it')}, ${RUN_AGAIN}, and ${RESTORE_TABLES}.`,
   );
 }
 
 /** Returns the bytes that must stay free on a disk of this size, so that its BE takes loads. */
-const reserveOf = (total: number): number =>
+const reservedBytes = (totalBytes: number): number =>
   Math.min(
-    total * (1 - defaultHealthSetting('storage_flood_stage_usage_percent') / 100),
+    totalBytes * (1 - defaultHealthSetting('storage_flood_stage_usage_percent') / 100),
     defaultHealthSetting('storage_flood_stage_left_capacity_bytes'),
   );
 
 /** Checks that the new replicas fit beside the old data, because one full BE makes loads into the whole cluster fail. */
-function storageDiskProblems(v: ClusterView, node: BeNode): Refusal[] {
+function storageDiskProblems(view: ClusterView, node: BeNode): Refusal[] {
   const folders = dataPathsOf(node);
-  const own = node.machine?.disks.filter(({ path }) => folders.includes(path)) ?? [];
-  const disks = [...new Map(own.map(disk => [disk.mount_point ?? disk.path, disk])).values()];
-  const room = disks.reduce(
-    (sum, { free_bytes, total_bytes }) => sum + Math.max(0, free_bytes - reserveOf(total_bytes)),
-    0,
-  );
-  const needs = expectedBytes(v, node);
-  if (needs <= room) return [];
+  const disksOfFolders = node.machine?.disks.filter(({ path }) => folders.includes(path)) ?? [];
+  // Several folders may be on one disk, which counts once.
+  const disksByMountPoint = new Map(disksOfFolders.map(disk => [disk.mount_point ?? disk.path, disk]));
+
+  let usableBytes = 0;
+  for (const { free_bytes, total_bytes } of disksByMountPoint.values()) {
+    usableBytes += Math.max(0, free_bytes - reservedBytes(total_bytes));
+  }
+
+  const neededBytes = expectedBytes(view, node);
+  if (neededBytes <= usableBytes) return [];
+
   return cannotRejoin(
     node,
     'E_DISK_FULL',
-    `it needs about ${formatGigabytes(needs)} beside its old data, and has room for ${formatGigabytes(room)}`,
+    `it needs about ${formatGigabytes(neededBytes)} beside its old data, and has room for ${formatGigabytes(usableBytes)}`,
     way`${byHand('free-space', 'free some space there')}. Other BEs have all its tablets, so you may stop it and empty ${folders.join(' and ')} yourself. Then ${RUN_AGAIN}.`,
   );
 }
 
 /** Returns the size of the BE's tablets. A new leader shows 0 for a dead BE: then the fullest other BE stands for it. */
-function expectedBytes(v: ClusterView, node: BeNode): number {
-  const bytesOf = ({ row }: BeNode): number => (row === null ? null : backendDataBytes(row)) ?? 0;
-  return node.row?.tablet_num === 0 ? 0 : bytesOf(node) || Math.max(...allBackends(v).map(bytesOf));
+function expectedBytes(view: ClusterView, node: BeNode): number {
+  if (node.row?.tablet_num === 0) return 0;
+
+  const shownBytes = ({ row }: BeNode): number => (row === null ? 0 : (backendDataBytes(row) ?? 0));
+  return shownBytes(node) || Math.max(...allBackends(view).map(shownBytes));
 }
 
 /**
  * Waits until the leader has noticed which replicas the chosen BE lacks, and has had them copied. Does not wait for
  * the copies while another BE is down, because the tablets then stay unhealthy.
  */
-export function awaitCopiedTabletsRule(v: ClusterView): PlannerDecision | null {
-  const [node] = chosenNodes(v);
+export function awaitCopiedTabletsRule(view: ClusterView): PlannerDecision | null {
+  const [node] = chosenNodes(view);
   if (node === undefined || isFrontend(node)) return null;
-  if (node.state.hasUnconfirmedTablets) return awaitSecondTabletReport(v, node);
-  const left = countUnhealthyTablets(v.world.replicas);
-  const isAnyDown = allBackends(v).some(one => one.row !== null && !holdsNoTablets(one) && !isServing(one));
-  if (isAnyDown || (left.known && left.value === 0)) return null;
-  const obstacle = left.known ? `${left.value} tablets are unhealthy` : `their state is unknown (${left.reason})`;
+  if (node.state.hasUnconfirmedTablets) return awaitSecondTabletReport(view, node);
+
+  const isAnyBackendDown = allBackends(view).some(
+    backend => backend.row !== null && !holdsNoTablets(backend) && !isServing(backend),
+  );
+  if (isAnyBackendDown) return null;
+
+  const unhealthy = countUnhealthyTablets(view.world.replicas);
+  if (unhealthy.known && unhealthy.value === 0) return null;
+
+  const obstacle = unhealthy.known
+    ? `${unhealthy.value} tablets are unhealthy`
+    : `their state is unknown (${unhealthy.reason})`;
   // An interrupted release change has switched the copying off. The next deploy does so again.
-  return restoreBalancingRule(v) ?? awaitReplicas(v, 'StarRocks has copied the missing replicas', obstacle);
+  return restoreBalancingRule(view) ?? awaitReplicas(view, 'StarRocks has copied the missing replicas', obstacle);
 }
