@@ -46,7 +46,7 @@ export const approvalForPlan = (
   format: 1,
   tree: desiredStateDigest(desired),
   digest,
-  steps: approvable(desired, stepsOf(waves)),
+  steps: toApprovedSteps(desired, stepsOf(waves)),
   ...(secrets.length > 0 && { secrets }),
 });
 
@@ -55,29 +55,33 @@ export const approvalForPlan = (
  * which FE leads, or the health and releases of the nodes.
  */
 export const planDigest = (desired: ClusterJson, waves: Waves['waves']): string =>
-  sha256([desiredStateDigest(desired), approvable(desired, stepsOf(waves))]);
+  sha256([desiredStateDigest(desired), toApprovedSteps(desired, stepsOf(waves))]);
 
 /** The steps that the approval does not cover. The wave of a step does not matter. */
 export function unapprovedSteps(approval: Approval, desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
-  // An approved outage also covers the same step without an outage. An approved restart also covers a live change.
-  const approved = new Set(
-    approval.steps.flatMap(step => [
-      key(step),
-      key({ ...step, outage: null }),
-      ...(EQUIVALENT_ACTIONS[step.action] === 'restart' || step.action === 'restart'
-        ? [key({ ...step, action: 'set', outage: null })]
-        : []),
-    ]),
-  );
-  const hosts = new Set(approval.steps.map(step => step.host));
+  const approvedKeys = new Set(approval.steps.flatMap(keysCoveredBy));
+  const approvedHosts = new Set(approval.steps.map(step => step.host));
   const endsRecovery = approval.steps.some(({ action }) => action === 'reopen' || action === 'discard');
-  return approvable(desired, steps).filter(step => {
+
+  return toApprovedSteps(desired, steps).filter(step => {
     // A killed run may leave only the files of an approved host to refresh.
-    if (step.action === 'refresh' && hosts.has(step.host)) return false;
+    if (step.action === 'refresh' && approvedHosts.has(step.host)) return false;
+
     // Only the recovered FE shows which BEs it knows, and under which addresses.
     if (['readdress', 'abandon', 'clear'].includes(step.action) && endsRecovery) return false;
-    return !approved.has(key(step));
+
+    return !approvedKeys.has(approvalKey(step));
   });
+}
+
+/** An approved outage also covers the same step without an outage. An approved restart also covers a live change. */
+function keysCoveredBy(step: ApprovedStep): string[] {
+  const keys = [approvalKey(step), approvalKey({ ...step, outage: null })];
+
+  const isRestart = EQUIVALENT_ACTIONS[step.action] === 'restart' || step.action === 'restart';
+  if (isRestart) keys.push(approvalKey({ ...step, action: 'set', outage: null }));
+
+  return keys;
 }
 
 /**
@@ -94,7 +98,7 @@ const EQUIVALENT_ACTIONS: Partial<Record<StepAction, StepAction>> = {
   join: 'add',
 };
 
-const key = ({ host, service, action, digest, outage }: ApprovedStep): string =>
+const approvalKey = ({ host, service, action, digest, outage }: ApprovedStep): string =>
   JSON.stringify([host, service, EQUIVALENT_ACTIONS[action] ?? action, digest, outage]);
 
 /**
@@ -127,16 +131,20 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
 const stepsOf = (waves: Waves['waves']): Step[] => waves.flatMap(wave => [...wave.steps]);
 
 /** The steps in the form of an approval, sorted and without duplicates: the same steps always give the same digest. */
-function approvable(desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
-  const hosts = new Map(desired.hosts.map(host => [host.address, host]));
-  const all = steps
+function toApprovedSteps(desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
+  const hostsByAddress = new Map(desired.hosts.map(host => [host.address, host]));
+
+  const approvedSteps = steps
     .filter(step => !AUXILIARY_ACTIONS.has(step.action))
     .map((step): ApprovedStep => {
-      const host = step.host === null ? undefined : hosts.get(step.host);
-      const service = host && allServicesOf(host).find(one => one.name === step.service);
+      const host = step.host === null ? undefined : hostsByAddress.get(step.host);
+      const service = host && allServicesOf(host).find(({ name }) => name === step.service);
       const digest = service?.digest ?? host?.digest ?? null;
       return { host: step.host, service: step.service, action: step.action, digest, outage: step.outage };
     });
-  const sorted = all.map(step => [key(step), step] as const).sort(([a], [b]) => (a < b ? -1 : 1));
-  return [...new Map(sorted).values()];
+
+  const sortedByKey = approvedSteps
+    .map(step => [approvalKey(step), step] as const)
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+  return [...new Map(sortedByKey).values()];
 }

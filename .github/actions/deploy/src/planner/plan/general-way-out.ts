@@ -20,24 +20,36 @@ export function withGeneralWayOut<P extends Problem & Partial<Advice>>(
   world: World,
 ): readonly P[] {
   // A loss that waits for a person's consent is no tangle.
-  const last = problems.findLast(({ code, ways_out }) => ways_out !== undefined && code !== 'E_RECOVERY_LOSS');
-  if (last === undefined || !hasUndeployedChange(desired, world) || !hasFault(desired, world)) return problems;
-  const { hint, ways_out = [] } = last;
-  return problems.map(one => (one === last ? { ...one, ...anyOf({ hint, ways_out }, GENERAL_WAY_OUT) } : one));
+  const lastAdvised = problems.findLast(({ code, ways_out }) => ways_out !== undefined && code !== 'E_RECOVERY_LOSS');
+  if (lastAdvised === undefined) return problems;
+
+  const mayBeTangled = hasUndeployedChange(desired, world) && hasFault(desired, world);
+  if (!mayBeTangled) return problems;
+
+  const { hint, ways_out = [] } = lastAdvised;
+  const advice = anyOf({ hint, ways_out }, GENERAL_WAY_OUT);
+  return problems.map(problem => (problem === lastAdvised ? { ...problem, ...advice } : problem));
 }
 
 /** False before the first deploy, which has no commit to go back to. */
 function hasUndeployedChange({ hosts }: ClusterJson, world: World): boolean {
   const machines = reachedMachines(world.hosts);
-  const differs = hosts.some(host => {
+
+  const hasStaleFiles = hosts.some(host => {
     const machine = machines.get(host.address);
     return machine !== undefined && staleFiles(host, machine).length > 0;
   });
   const wasDeployed = [...machines.values()].some(({ containers }) => containers.length > 0);
-  return wasDeployed && (differs || world.leaving_hosts.length > 0);
+
+  return wasDeployed && (hasStaleFiles || world.leaving_hosts.length > 0);
 }
 
-const hasFault = (desired: ClusterJson, { cluster, hosts }: World): boolean =>
-  !cluster.known ||
-  [...cluster.value.frontends, ...cluster.value.backends].some(({ alive }) => !alive) ||
-  desired.hosts.some(({ address, maintenance }) => !maintenance && hosts[address]?.known !== true);
+function hasFault(desired: ClusterJson, { cluster, hosts }: World): boolean {
+  if (!cluster.known) return true;
+
+  const hasDeadMember = [...cluster.value.frontends, ...cluster.value.backends].some(({ alive }) => !alive);
+  const hasSilentMachine = desired.hosts.some(
+    ({ address, maintenance }) => !maintenance && hosts[address]?.known !== true,
+  );
+  return hasDeadMember || hasSilentMachine;
+}

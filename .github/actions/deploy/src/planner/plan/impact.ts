@@ -51,78 +51,80 @@ export interface WaveAvailabilityImpact {
 }
 
 /** Returns one impact for each wave, computed from the world at the start of that wave. */
-export const availabilityImpactPerWave = (
+export function availabilityImpactPerWave(
   desired: ClusterJson,
   { waves }: Pick<Plan, 'waves'>,
-): WaveAvailabilityImpact[] => {
-  const [first] = waves;
-  if (first === undefined) return [];
-  const wasDown = new Set(nodesAway(readOnlyView(desired, first.worldBefore), new Set()));
-  return waves.map(wave => impactOfWave(readOnlyView(desired, wave.worldBefore), wave, wasDown));
-};
+): WaveAvailabilityImpact[] {
+  const [firstWave] = waves;
+  if (firstWave === undefined) return [];
+
+  const downBeforePlan = new Set(keysOfNodesAway(readOnlyView(desired, firstWave.worldBefore), new Set()));
+  return waves.map(wave => impactOfWave(readOnlyView(desired, wave.worldBefore), wave, downBeforePlan));
+}
+
+type QuorumImpact = NonNullable<WaveAvailabilityImpact['quorum']>;
+type ReplicaImpact = NonNullable<WaveAvailabilityImpact['replicas']>;
 
 /** The cluster does not miss a BE that holds no tablets. */
-const holdingBackends = (v: ClusterView): BeNode[] =>
-  allBackends(v).filter(node => node.row !== null && !holdsNoTablets(node));
+const backendsWithTablets = (view: ClusterView): BeNode[] =>
+  allBackends(view).filter(node => node.row !== null && !holdsNoTablets(node));
 
-/** Returns `address/service` of the members that are down, or that `stops` names. */
-const nodesAway = (v: ClusterView, stops: ReadonlySet<string>): string[] =>
-  [...allFrontends(v), ...holdingBackends(v)]
-    .filter(node => node.row !== null && (stops.has(node.key) || isDownOrDead(node) || !node.row.alive))
+/** Returns `address/service` of the members that are down, or that `stoppedKeys` names. */
+const keysOfNodesAway = (view: ClusterView, stoppedKeys: ReadonlySet<string>): string[] =>
+  [...allFrontends(view), ...backendsWithTablets(view)]
+    .filter(node => node.row !== null && (stoppedKeys.has(node.key) || isDownOrDead(node) || !node.row.alive))
     .map(node => node.key);
 
 /** A follower that is dropped before it stops takes no vote with it. `transferLeader` before the drop stops nothing. */
-function quorumAfterFirstDrops(v: ClusterView, { steps }: ParallelStepWave): Quorum {
-  const dropped = steps.flatMap(({ operations }) => {
+function quorumAfterFirstDrops(view: ClusterView, { steps }: ParallelStepWave): Quorum {
+  const droppedHosts = steps.flatMap(({ operations }) => {
     if (stoppedNodes(operations).size === 0) return [];
-    const first = operations.find(one => one.kind !== 'sql' || one.statement.kind !== 'transferLeader');
+
+    const first = operations.find(
+      operation => operation.kind !== 'sql' || operation.statement.kind !== 'transferLeader',
+    );
     return first?.kind === 'sql' && first.statement.kind === 'dropFollower' ? first.statement.host : [];
   });
-  return quorumOf(v).afterDropOf(dropped);
+
+  return quorumOf(view).afterDropOf(droppedHosts);
 }
 
-/** @param wasDown the nodes that were down before the plan began */
-function impactOfWave(v: ClusterView, wave: ParallelStepWave, wasDown: ReadonlySet<string>): WaveAvailabilityImpact {
+/** @param downBeforePlan the keys of the nodes that were down before the plan began */
+function impactOfWave(
+  view: ClusterView,
+  wave: ParallelStepWave,
+  downBeforePlan: ReadonlySet<string>,
+): WaveAvailabilityImpact {
   const operations = wave.steps.flatMap(step => step.operations);
-  const stops = stoppedNodes(operations);
-  const holding = holdingBackends(v);
-  const gone = new Set(nodesAway(v, stops));
-  const clients = clientEffects(v, operations);
-  if (v.rows === null) return { down: [...gone], quorum: null, replicas: null, next_failure: null, clients };
-  const rest = quorumAfterFirstDrops(v, wave).without(...allFrontends(v).filter(node => stops.has(node.key)));
-  const quorum = { up: rest.votersWith('serving').length, needed: rest.needed, all: rest.voters.length };
-  const { all, ...named } = fewestReplicas(v);
-  const absent = allBackends(v).filter(node => gone.has(node.key));
-  // The gate reads where the replicas are, and lets no BE stop that a tablet needs for its majority.
-  const isChecked = wave.steps.some(({ gates }) => gates.some(({ kind }) => kind === 'replicas-without'));
-  const isSpared = isChecked && absent.some(node => !isDown(node) && stops.has(node.key));
-  const keptIfHealthy = Math.max(
-    isSpared ? replicasToKeepUp({ is_internal: false, wanted_replicas: all }) : 0,
-    all - replicasAtMostOn(absent, holding, all),
-  );
-  const kept = tabletsLosingQuorum(v, stops).reduce(
-    (least, { complete_backend_ids: ids }) =>
-      Math.min(least, ids.filter(id => absent.every(({ row }) => row?.id !== id)).length),
-    keptIfHealthy,
-  );
-  const replicas = { away: absent.length, allowed: maxBackendsUnavailable(v.desired), all, left: kept, ...named };
-  const machines = groupBy(
-    holding.filter(node => !gone.has(node.key)),
-    node => node.host.address,
-  );
-  const [largest = []] = [...machines.values()].sort((a, b) => b.length - a.length);
-  const then = Math.max(0, kept - replicasAtMostOn(largest, holding, all));
-  const next_failure = gone.size === 0 ? null : nextFailure(quorum, replicas, then);
+  const stoppedKeys = stoppedNodes(operations);
+  const awayKeys = new Set(keysOfNodesAway(view, stoppedKeys));
+  const clients = clientEffects(view, operations);
+  if (view.rows === null) return { down: [...awayKeys], quorum: null, replicas: null, next_failure: null, clients };
+
+  const stoppedFrontends = allFrontends(view).filter(node => stoppedKeys.has(node.key));
+  const quorumLeft = quorumAfterFirstDrops(view, wave).without(...stoppedFrontends);
+  const quorum = {
+    up: quorumLeft.votersWith('serving').length,
+    needed: quorumLeft.needed,
+    all: quorumLeft.voters.length,
+  };
   const keepsQuorum = quorum.up >= quorum.needed;
-  const isRoutine =
-    keepsQuorum &&
-    rest.voters.every(({ node }) => node === null || gone.has(node.key) || isServing(node)) &&
-    (absent.length === 0 || then > 0) &&
-    [...gone].every(key => !wasDown.has(key)) &&
-    wave.steps.every(({ action }) => action !== 'stop');
-  const stopsLeader = allFrontends(v).some(node => stops.has(node.key) && node.host.address === v.rows?.leader);
+
+  const replicas = replicasDuringWave(view, wave, stoppedKeys, awayKeys);
+  const replicasAfterFailure = replicasAfterOneMoreFailure(view, replicas, awayKeys);
+  const next_failure = awayKeys.size === 0 ? null : describeNextFailure(quorum, replicas, replicasAfterFailure);
+
+  const otherVotersServe = quorumLeft.voters.every(
+    ({ node }) => node === null || awayKeys.has(node.key) || isServing(node),
+  );
+  const keepsLastReplica = replicas.away === 0 || replicasAfterFailure > 0;
+  const hadAllNodes = [...awayKeys].every(key => !downBeforePlan.has(key));
+  const getsNodesBack = wave.steps.every(({ action }) => action !== 'stop');
+  const isRoutine = keepsQuorum && otherVotersServe && keepsLastReplica && hadAllNodes && getsNodesBack;
+
+  const stopsLeader = stoppedFrontends.some(node => node.host.address === view.rows?.leader);
   return {
-    down: [...gone],
+    down: [...awayKeys],
     quorum,
     replicas,
     next_failure,
@@ -132,93 +134,154 @@ function impactOfWave(v: ClusterView, wave: ParallelStepWave, wasDown: ReadonlyS
   };
 }
 
+/**
+ * Returns how many replicas of a tablet remain during the wave, in the worst case.
+ * @param stoppedKeys the nodes that the wave stops
+ * @param awayKeys the members among them, and those that are down anyway
+ */
+function replicasDuringWave(
+  view: ClusterView,
+  wave: ParallelStepWave,
+  stoppedKeys: ReadonlySet<string>,
+  awayKeys: ReadonlySet<string>,
+): ReplicaImpact {
+  const { all, ...namedTables } = fewestReplicas(view);
+  const awayBackends = allBackends(view).filter(node => awayKeys.has(node.key));
+
+  // The gate reads where the replicas are, and lets no BE stop that a tablet needs for its majority.
+  const hasReplicaGate = wave.steps.some(({ gates }) => gates.some(({ kind }) => kind === 'replicas-without'));
+  const gateKeepsMajority = hasReplicaGate && awayBackends.some(node => !isDown(node) && stoppedKeys.has(node.key));
+  const leftIfHealthy = Math.max(
+    gateKeepsMajority ? replicasToKeepUp({ is_internal: false, wanted_replicas: all }) : 0,
+    all - mostReplicasOn(awayBackends, backendsWithTablets(view), all),
+  );
+
+  // An unhealthy tablet has fewer replicas to begin with.
+  let left = leftIfHealthy;
+  for (const { complete_backend_ids } of tabletsLosingQuorum(view, stoppedKeys)) {
+    const remainingIds = complete_backend_ids.filter(id => awayBackends.every(({ row }) => row?.id !== id));
+    left = Math.min(left, remainingIds.length);
+  }
+
+  return { away: awayBackends.length, allowed: maxBackendsUnavailable(view.desired), all, left, ...namedTables };
+}
+
+/** Returns how many replicas of a tablet remain if the machine with the most BEs fails during the wave. */
+function replicasAfterOneMoreFailure(
+  view: ClusterView,
+  { left, all }: ReplicaImpact,
+  awayKeys: ReadonlySet<string>,
+): number {
+  const holders = backendsWithTablets(view);
+  const remaining = holders.filter(node => !awayKeys.has(node.key));
+  const backendsByMachine = groupBy(remaining, node => node.host.address);
+  const [onLargestMachine = []] = [...backendsByMachine.values()].sort((a, b) => b.length - a.length);
+
+  return Math.max(0, left - mostReplicasOn(onLargestMachine, holders, all));
+}
+
 /** Returns the lowest replica count of any partition that was read, or else of new tables. */
-function fewestReplicas({ desired, world }: ClusterView): {
-  readonly all: number;
-  readonly tables?: readonly string[];
-} {
-  const few = world.table_replication.known ? tablesBelowDefaultReplicas(desired, world.table_replication.value) : [];
-  const all = few.reduce((least, table) => Math.min(least, table.fewest_replicas), desired.default_replication_num);
-  return few.length === 0 ? { all } : { all, tables: tablesWithAtMostReplicas(few, all) };
+function fewestReplicas({ desired, world }: ClusterView): Pick<ReplicaImpact, 'all' | 'tables'> {
+  const replication = world.table_replication;
+  const tablesBelowDefault = replication.known ? tablesBelowDefaultReplicas(desired, replication.value) : [];
+
+  const all = tablesBelowDefault.reduce(
+    (fewest, table) => Math.min(fewest, table.fewest_replicas),
+    desired.default_replication_num,
+  );
+  return tablesBelowDefault.length === 0 ? { all } : { all, tables: tablesWithAtMostReplicas(tablesBelowDefault, all) };
 }
 
 /**
  * Returns how many replicas of one tablet these BEs can have. StarRocks puts replicas on different machines if there are
  * enough. Locations do not count, because older and colocated tables ignore them.
  */
-const replicasAtMostOn = (nodes: readonly BeNode[], holding: readonly BeNode[], all: number): number =>
-  countMachines(holding) >= all ? countMachines(nodes) : nodes.length;
+const mostReplicasOn = (backends: readonly BeNode[], allHolders: readonly BeNode[], replicaCount: number): number =>
+  countMachines(allHolders) >= replicaCount ? countMachines(backends) : backends.length;
 
 /**
  * Returns a sentence about what is unavailable now or after one more failure; null if nothing is.
- * @param then replicas that remain in the worst case after one more machine fails
+ * @param replicasAfterFailure replicas that remain in the worst case after one more machine fails
  */
-function nextFailure(
-  quorum: NonNullable<WaveAvailabilityImpact['quorum']>,
-  { away, left, all }: NonNullable<WaveAvailabilityImpact['replicas']>,
-  then: number,
+function describeNextFailure(
+  quorum: QuorumImpact,
+  { away, left, all }: ReplicaImpact,
+  replicasAfterFailure: number,
 ): string | null {
-  const leaderless = quorum.up < quorum.needed;
-  const fe = !leaderless && quorum.up - 1 < quorum.needed && quorum.up < quorum.all;
-  const unread = away > 0 && left === 0;
-  const writes = away > 0 && all - then > maxBackendsDown(all);
-  const says = [
-    ...(leaderless ? ['there is no leader until the quorum is back'] : []),
-    ...(unread ? ['tablets with all their replicas on these BEs cannot be read'] : []),
-    ...(fe ? ['if one more FE fails, there is no leader until one is back'] : []),
-    ...(unread
-      ? []
-      : away > 0 && then === 0
-        ? ['if one more BE fails, some tablets may have no replica to read']
-        : writes
-          ? [`if one more BE fails, writes may stop for tablets with ${then} of ${all} replicas left`]
-          : []),
-  ];
-  if (says.length === 0) return null;
-  const text = says.join(', and ');
-  return `${capitalize(text)}.`;
+  const clauses: string[] = [];
+
+  // Unavailable during the wave.
+  const isLeaderless = quorum.up < quorum.needed;
+  const hasUnreadableTablets = away > 0 && left === 0;
+  if (isLeaderless) clauses.push('there is no leader until the quorum is back');
+  if (hasUnreadableTablets) clauses.push('tablets with all their replicas on these BEs cannot be read');
+
+  // Unavailable after one more failure.
+  const hasLostSpareVote = !isLeaderless && quorum.up - 1 < quorum.needed && quorum.up < quorum.all;
+  if (hasLostSpareVote) clauses.push('if one more FE fails, there is no leader until one is back');
+  if (away > 0 && !hasUnreadableTablets) {
+    if (replicasAfterFailure === 0) clauses.push('if one more BE fails, some tablets may have no replica to read');
+    else if (all - replicasAfterFailure > maxBackendsDown(all))
+      clauses.push(
+        `if one more BE fails, writes may stop for tablets with ${replicasAfterFailure} of ${all} replicas left`,
+      );
+  }
+
+  return clauses.length === 0 ? null : `${capitalize(clauses.join(', and '))}.`;
 }
 
 /** Returns one sentence for each thing that clients notice during these operations. */
-function clientEffects(v: ClusterView, operations: readonly Operation[]): string[] {
-  const stopped = stoppedNodes(operations);
-  const cut = stoppedNodes(operations.filter(operation => !('graceful' in operation)));
-  const frontends = allFrontends(v).filter(node => stopped.has(node.key) && !isDown(node));
-  const backends = backendsAcceptingTablets(v, []);
-  const all = countMachines(backends);
-  const left = countMachines(backends.filter(node => !stopped.has(node.key)));
-  const needed = v.desired.default_replication_num;
-  return [
-    ...(left < needed && left < all
-      ? [`CREATE TABLE fails while only ${left} of ${all} machines run a BE: a table needs ${needed}.`]
-      : []),
-    ...new Set(allBackends(v).flatMap(node => (stopped.has(node.key) && isServing(node) ? cutOffWrites(v, node) : []))),
-    ...(frontends.some(node => cut.has(node.key)) ? ['Queries that run on an FE are cut off when it stops.'] : []),
-  ];
+function clientEffects(view: ClusterView, operations: readonly Operation[]): string[] {
+  const stoppedKeys = stoppedNodes(operations);
+  const effects: string[] = [];
+
+  const acceptingBackends = backendsAcceptingTablets(view, []);
+  const machinesBefore = countMachines(acceptingBackends);
+  const machinesLeft = countMachines(acceptingBackends.filter(node => !stoppedKeys.has(node.key)));
+  const machinesNeeded = view.desired.default_replication_num;
+  if (machinesLeft < machinesNeeded && machinesLeft < machinesBefore)
+    effects.push(
+      `CREATE TABLE fails while only ${machinesLeft} of ${machinesBefore} machines run a BE: a table needs ${machinesNeeded}.`,
+    );
+
+  const stoppedBackends = allBackends(view).filter(node => stoppedKeys.has(node.key) && isServing(node));
+  effects.push(...new Set(stoppedBackends.flatMap(backend => effectsOnWrites(view, backend))));
+
+  const stoppedFrontends = allFrontends(view).filter(node => stoppedKeys.has(node.key) && !isDown(node));
+  const abruptlyStoppedKeys = stoppedNodes(operations.filter(operation => !('graceful' in operation)));
+  if (stoppedFrontends.some(node => abruptlyStoppedKeys.has(node.key)))
+    effects.push('Queries that run on an FE are cut off when it stops.');
+
+  return effects;
 }
 
 /** Returns a sentence for each reason why clients may notice the stop of this BE. */
-function cutOffWrites(v: ClusterView, node: BeNode): string[] {
-  if (v.desired.shared_data !== undefined) return [SHARED_DATA_WRITES_WARNING];
-  const noun = nodeNounOf(node.service.name);
-  const why = whyCannotBlacklist(v, node);
-  if (why !== null)
-    return [`Writes can fail when a ${noun} stops. The run cannot take it out of service first: ${why}.`];
-  if (v.world.blacklists_by_fe === undefined) return [];
-  const unread = allFrontends(v).filter(
-    fe =>
-      fe.row?.alive === true && fe.answersRequests !== false && blacklistOfFrontend(v.world, fe.host.address) === null,
+function effectsOnWrites(view: ClusterView, backend: BeNode): string[] {
+  if (view.desired.shared_data !== undefined) return [SHARED_DATA_WRITES_WARNING];
+
+  const noun = nodeNounOf(backend.service.name);
+  const obstacle = whyCannotBlacklist(view, backend);
+  if (obstacle !== null)
+    return [`Writes can fail when a ${noun} stops. The run cannot take it out of service first: ${obstacle}.`];
+  if (view.world.blacklists_by_fe === undefined) return [];
+
+  const frontendsWithUnreadBlacklist = allFrontends(view).filter(
+    frontend =>
+      frontend.row?.alive === true &&
+      frontend.answersRequests !== false &&
+      blacklistOfFrontend(view.world, frontend.host.address) === null,
   );
-  return [
-    ...unread.map(
-      ({ host }) => `Writes through the FE ${host.address} can fail when a ${noun} stops: this run cannot ask that FE.`,
-    ),
-    ...(runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat)
-      ? []
-      : [
-          `Before StarRocks ${FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat}, a ${noun} stops before the leader knows: writes can pause or fail then.`,
-        ]),
-  ];
+  const effects = frontendsWithUnreadBlacklist.map(
+    ({ host }) => `Writes through the FE ${host.address} can fail when a ${noun} stops: this run cannot ask that FE.`,
+  );
+
+  const { beAwaitsHeartbeat } = FIRST_RELEASE_BY_FEATURE;
+  if (!runsReleaseAtLeast(backend, beAwaitsHeartbeat))
+    effects.push(
+      `Before StarRocks ${beAwaitsHeartbeat}, a ${noun} stops before the leader knows: writes can pause or fail then.`,
+    );
+
+  return effects;
 }
 
 /**

@@ -7,7 +7,9 @@ import { makePlan, type Plan } from './plan.ts';
 /** Returns the plan, refused with E_NO_MAJORITY if it has steps and its run could not lock the cluster. */
 export function makeLockablePlan(desired: ClusterJson, world: World, request: RunRequest): Plan {
   const plan = makePlan(desired, world, request);
-  if (plan.problems.length > 0 || plan.waves.length === 0) return plan;
+  const needsLock = plan.problems.length === 0 && plan.waves.length > 0;
+  if (!needsLock) return plan;
+
   const refusal = whyClusterCannotBeLocked(desired, world, request);
   return refusal === null ? plan : { ...plan, problems: [refusal] };
 }

@@ -124,67 +124,81 @@ import type { PlannerDecision } from '../world/step.ts';
  * pure, so a plan can be shown in advance, and a new run continues a killed one. A deploy postpones what it cannot do
  * now and goes on, while a repair command refuses.
  */
-export function decideNext(v: ClusterView): PlannerDecision {
-  const decision = decideForNodes(v);
-  return loadsRule(v, decision) ?? decision;
+export function decideNext(view: ClusterView): PlannerDecision {
+  const decision = decideForNodes(view);
+  return loadsRule(view, decision) ?? decision;
 }
 
-function decideForNodes(v: ClusterView): PlannerDecision {
-  const { intent } = v.request;
-  const { view, skipped } = withoutBlockedParts(v);
+function decideForNodes(view: ClusterView): PlannerDecision {
+  const { intent } = view.request;
+  const { view: unblockedView, skipped } = withoutBlockedParts(view);
+
   const proposed =
-    skipped.length === 0 ? firstDecisionOfRules(RULES_BY_INTENT[intent], v) : decideWithout(skipped, view);
+    skipped.length === 0
+      ? firstDecisionOfRules(RULES_BY_INTENT[intent], view)
+      : decideForUnblockedParts(skipped, unblockedView);
   if (proposed === null) return { kind: 'done' };
-  const decision = withGuardedStops(v, proposed);
-  const ends = intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;
-  return ends ? { kind: 'done', postponed: decision.problems } : decision;
+
+  const decision = withGuardedStops(view, proposed);
+
+  // A deploy is done when only postponed changes are left. A repair command refuses instead.
+  const isDeployDone = intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;
+  return isDeployDone ? { kind: 'done', postponed: decision.problems } : decision;
 }
 
 /**
- * Decides for a cluster of which some parts are refused. `v` lacks these parts, and `skipped` says why. If the rest may
+ * Decides for a cluster of which some parts are refused. `view` lacks these parts, and `skipped` says why. If the rest may
  * not change either, a deploy only starts the members that are down.
  */
-function decideWithout(skipped: readonly Refusal[], v: ClusterView): PlannerDecision | null {
-  const { intent } = v.request;
-  const isRestricted = intent === 'converge' && !mayChangeTheRest(v);
-  const rules = isRestricted
+function decideForUnblockedParts(skipped: readonly Refusal[], view: ClusterView): PlannerDecision | null {
+  const { intent } = view.request;
+  const mayOnlyStartNodes = intent === 'converge' && !mayChangeTheRest(view);
+  const rules = mayOnlyStartNodes
     ? [restoreOverwrittenFilesRule, startSoundNodesRule]
-    : RULES_BY_INTENT[intent].filter(rule => rule !== refuse);
-  const decision = firstDecisionOfRules([() => postponeChanges(skipped.map(asSkipped)), ...rules], v);
+    : RULES_BY_INTENT[intent].filter(rule => rule !== refuseUnsafeRunRule);
+
+  const postponeSkippedRule: Rule = () => postponeChanges(skipped.map(asSkipped));
+  const decision = firstDecisionOfRules([postponeSkippedRule, ...rules], view);
   if (decision?.kind !== 'blocked') return decision;
-  if (decision.optional !== true) return refuseIfAnyProblems([...skipped, ...decision.problems]);
-  return isRestricted || intent === 'start' ? refuseIfAnyProblems(skipped) : decision;
+
+  const isRefusal = decision.optional !== true;
+  if (isRefusal) return refuseIfAnyProblems([...skipped, ...decision.problems]);
+
+  return mayOnlyStartNodes || intent === 'start' ? refuseIfAnyProblems(skipped) : decision;
 }
 
 /** Starts the members that are down, and changes nothing else. */
-function startSoundNodesRule(v: ClusterView): PlannerDecision | null {
-  if (movedNodes(v).length > 0) return null;
-  const awaitElection = Object.keys(v.progress.started_nodes).length > 0 ? [awaitLeaderRule] : [];
-  const rules =
-    v.rows === null
-      ? [
-          refuseIfMetadataMajorityLostRule,
-          coldStartFollowersRule,
-          changeReleaseOfCrashingFollowerRule,
-          ...awaitElection,
-        ]
-      : [
-          moveAsideUnusableMetadataRule,
-          moveAsideDroppedFeMetadataRule,
-          startFrontendsThatAreDownRule,
-          startBackendsThatAreDownRule,
-          startNodesOfOtherReleaseRule,
-          awaitStartedNodesRule,
-        ];
-  const decision = firstDecisionOfRules(rules, v);
-  return (
-    stopBackendThatLostDataRule(v) ?? (decision?.kind === 'wave' ? uploadFilesAndPullImagesRule(v) : null) ?? decision
-  );
+function startSoundNodesRule(view: ClusterView): PlannerDecision | null {
+  if (movedNodes(view).length > 0) return null;
+
+  const hasStartedNodes = Object.keys(view.progress.started_nodes).length > 0;
+  const rulesWithoutLeader = [
+    refuseIfMetadataMajorityLostRule,
+    coldStartFollowersRule,
+    changeReleaseOfCrashingFollowerRule,
+    ...(hasStartedNodes ? [awaitLeaderRule] : []),
+  ];
+  const rulesWithLeader = [
+    moveAsideUnusableMetadataRule,
+    moveAsideDroppedFeMetadataRule,
+    startFrontendsThatAreDownRule,
+    startBackendsThatAreDownRule,
+    startNodesOfOtherReleaseRule,
+    awaitStartedNodesRule,
+  ];
+  const decision = firstDecisionOfRules(view.rows === null ? rulesWithoutLeader : rulesWithLeader, view);
+
+  const urgentStop = stopBackendThatLostDataRule(view);
+  if (urgentStop !== null) return urgentStop;
+
+  // Files and images go to the machines only if a step follows.
+  const preparation = decision?.kind === 'wave' ? uploadFilesAndPullImagesRule(view) : null;
+  return preparation ?? decision;
 }
 
 /** Refuses an unsafe run, and brings the files and images to the machines. */
 const PREPARE: readonly Rule[] = [
-  refuse,
+  refuseUnsafeRunRule,
   restoreOverwrittenFilesRule,
   stopBackendThatLostDataRule,
   uploadFilesAndPullImagesRule,
@@ -284,7 +298,7 @@ const DEPLOY_PHASES = [PREPARE, GET_A_LEADER, UPDATE_THE_LEADER, START_AND_ADD_N
 const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   converge: DEPLOY_PHASES.flat(),
   restart: [
-    refuse,
+    refuseUnsafeRunRule,
     restartOneFullFrontendRule,
     awaitLeaderRule,
     unblacklistHealthyBackendsRule,
@@ -294,7 +308,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   rejoin: [refuseRejoinRule, rejoinNodeRule, unblacklistHealthyBackendsRule, awaitCopiedTabletsRule],
   recover: [recoverRule],
   register: [
-    refuse,
+    refuseUnsafeRunRule,
     awaitLeaderRule,
     refuseNodesRegisteredByHostNameRule,
     refuseUncomparedBackendsRule,
@@ -303,10 +317,10 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     updateBackendAddressesRule,
     registerBackendsRule,
   ],
-  drop: [refuse, awaitLeaderRule, refuseNodesRegisteredByHostNameRule, dropUndeclaredMembersRule],
-  stop: [refuse, stopSelectedNodesRule],
+  drop: [refuseUnsafeRunRule, awaitLeaderRule, refuseNodesRegisteredByHostNameRule, dropUndeclaredMembersRule],
+  stop: [refuseUnsafeRunRule, stopSelectedNodesRule],
   start: [
-    refuse,
+    refuseUnsafeRunRule,
     restoreOverwrittenFilesRule,
     startExistingFeContainersRule,
     refuseQuorumWithoutContainersRule,
@@ -316,11 +330,16 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     awaitStartedNodesRule,
     refuseMissingContainersRule,
   ],
-  adopt: [refuse, refuseAdoptingMismatchedContainersRule, uploadFilesAndPullImagesRule, adoptContainersRule],
+  adopt: [
+    refuseUnsafeRunRule,
+    refuseAdoptingMismatchedContainersRule,
+    uploadFilesAndPullImagesRule,
+    adoptContainersRule,
+  ],
   rebalance: [awaitLeaderIfBalancingOffRule, restoreBalancingRule, unblacklistAfterFailureRule],
   loads: [],
   reboot: [
-    refuse,
+    refuseUnsafeRunRule,
     refuseRebootRule,
     markMachinesForRebootRule,
     startRebootedFrontendsRule,
@@ -335,6 +354,6 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   ],
 };
 
-function refuse(v: ClusterView): PlannerDecision | null {
-  return refuseIfAnyProblems(refusalsOfRun(v));
+function refuseUnsafeRunRule(view: ClusterView): PlannerDecision | null {
+  return refuseIfAnyProblems(refusalsOfRun(view));
 }

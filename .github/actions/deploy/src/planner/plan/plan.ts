@@ -70,30 +70,21 @@ export interface Plan {
 /**
  * The most waves (groups of parallel steps) for each machine and service. A longer plan means that the planner loops.
  */
-const MAX_WAVES_EACH = 8;
+const MAX_WAVES_PER_PART = 8;
 
 /**
  * Returns everything that a run would do from this world. Throws if the planner repeats itself, or asks of a machine
  * what that would refuse.
  */
 export function makePlan(desired: ClusterJson, world: World, request: RunRequest): Plan {
-  const { problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, ...unfolded } = withUrgentSteps(
-    simulateRun(desired, world, request),
-  );
+  const run = withUrgentSteps(simulateRun(desired, world, request));
+  const { problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery } = run;
+
   // If every change that needs the uploads is postponed, the uploads are useless.
-  const isIdle = postponed.length > 0 && !isStuckWaiting && unfolded.waves.every(isPreparation);
-  const { waves, worldAfter } = isIdle ? { waves: [], worldAfter: world } : unfolded;
-  const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
-  // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
-  // Nor can it see which BEs a recovered FE needs restarted.
-  const broken = new Set(
-    failuresAmongPostponedChanges(postponed).flatMap(({ blocks, host }) => (blocks === 'machine' ? host : [])),
-  );
-  const may = (address: string) =>
-    touched.has(address) ||
-    ((isStuckWaiting || request.intent === 'recover') && world.hosts[address]?.known === true && !broken.has(address));
-  const leaving = world.leaving_hosts.map(host => host.address);
-  const hosts = [...new Set([...desired.hosts.map(host => host.address), ...leaving])].filter(may);
+  const onlyUploads = postponed.length > 0 && !isStuckWaiting && run.waves.every(isPreparation);
+  const waves = onlyUploads ? [] : run.waves;
+  const worldAfter = onlyUploads ? world : run.worldAfter;
+
   return {
     waves,
     problems,
@@ -102,8 +93,29 @@ export function makePlan(desired: ClusterJson, world: World, request: RunRequest
     waitsForDrain,
     waitsForRecovery,
     worldAfter,
-    hosts,
+    hosts: hostsThatRunMayTouch(desired, world, request, { ...run, waves }),
   };
+}
+
+/** Returns the addresses of the declared and the leaving hosts that a step touches, or may touch. */
+function hostsThatRunMayTouch(
+  desired: ClusterJson,
+  world: World,
+  request: RunRequest,
+  { waves, postponed, isStuckWaiting }: SimulatedRun,
+): string[] {
+  const hostsWithSteps = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
+  const blockedHosts = new Set(
+    failuresAmongPostponedChanges(postponed).flatMap(({ blocks, host }) => (blocks === 'machine' ? host : [])),
+  );
+
+  // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
+  // Nor can it see which BEs a recovered FE needs restarted.
+  const hasUnforeseenSteps = isStuckWaiting || request.intent === 'recover';
+  const isUsable = (address: string) => world.hosts[address]?.known === true && !blockedHosts.has(address);
+
+  const addresses = new Set([...desired.hosts, ...world.leaving_hosts].map(host => host.address));
+  return [...addresses].filter(address => hostsWithSteps.has(address) || (hasUnforeseenSteps && isUsable(address)));
 }
 
 type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly isStuckWaiting: boolean };
@@ -123,12 +135,16 @@ function startsSoundNodes({ waves, problems }: SimulatedRun): boolean {
  * sound nodes, and a recovery must run up to its question. In such a plan, the refusals become failures that are
  * reported at the end.
  */
-const withUrgentSteps = (plan: SimulatedRun): SimulatedRun =>
-  startsSoundNodes(plan) ||
-  (plan.waves.length > 0 && plan.problems.some(({ code }) => code === 'E_RECOVERY_LOSS')) ||
-  plan.waves.some(({ title }) => title === STOP_DATA_LOSS_BACKEND_TITLE)
-    ? { ...plan, problems: [], postponed: [...plan.postponed, ...plan.problems.map(asFailingPostponedChange)] }
-    : plan;
+function withUrgentSteps(run: SimulatedRun): SimulatedRun {
+  const { waves, problems, postponed } = run;
+
+  const leadsToRecoveryQuestion = waves.length > 0 && problems.some(({ code }) => code === 'E_RECOVERY_LOSS');
+  const stopsBackendThatLostData = waves.some(({ title }) => title === STOP_DATA_LOSS_BACKEND_TITLE);
+  const isUrgent = startsSoundNodes(run) || leadsToRecoveryQuestion || stopsBackendThatLostData;
+  if (!isUrgent) return run;
+
+  return { ...run, problems: [], postponed: [...postponed, ...problems.map(asFailingPostponedChange)] };
+}
 
 const isPreparation = ({ steps }: ParallelStepWave): boolean => steps.every(({ action }) => action === 'prepare');
 
@@ -137,6 +153,9 @@ const isPreparation = ({ steps }: ParallelStepWave): boolean => steps.every(({ a
  * the result if the simulation stopped at a wait whose outcome only the live cluster can tell.
  */
 export function simulateRun(desired: ClusterJson, world: World, request: RunRequest): SimulatedRun {
+  const hosts = [...desired.hosts, ...world.leaving_hosts];
+  const maxWaves = MAX_WAVES_PER_PART * (hosts.length + hosts.flatMap(allServicesOf).length);
+
   const waves: ParallelStepWave[] = [];
   const progress = initialRunProgress(world);
   let problems: readonly Refusal[] = [];
@@ -144,50 +163,59 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
   let isStuckWaiting = false;
   let waitsForDrain = false;
   let waitsForRecovery = false;
-  let at = world;
-  const hosts = [...desired.hosts, ...world.leaving_hosts];
-  const limit = MAX_WAVES_EACH * (hosts.length + hosts.flatMap(allServicesOf).length);
+  let worldNow = world;
+
   for (;;) {
-    const v = buildView({ desired, world: at, request, progress });
-    const decision = decideNext(v);
+    const view = buildView({ desired, world: worldNow, request, progress });
+    const decision = decideNext(view);
+
     if (decision.kind === 'done') {
       postponed = decision.postponed ?? [];
       break;
     }
+
     if (decision.kind === 'blocked') {
       problems = decision.problems;
       break;
     }
+
     if (decision.kind === 'wait') {
       if (decision.may_take_days === true) waitsForDrain = true;
       else waitsForRecovery = true;
-      const settled = worldAfterWait(desired, at);
-      // If the model cannot end this wait by itself, the plan ends here and the live run waits.
-      isStuckWaiting = JSON.stringify(settled) === JSON.stringify(at);
-      if (isStuckWaiting && decision === WAIT_FOR_LOADS) {
+
+      const settledWorld = worldAfterWait(desired, worldNow);
+      const modelEndsWait = JSON.stringify(settledWorld) !== JSON.stringify(worldNow);
+      if (!modelEndsWait) {
+        // The plan ends here, and the live run waits. Only the wait for loads can be given up instead.
+        if (decision !== WAIT_FOR_LOADS) {
+          isStuckWaiting = true;
+          postponed = decision.postponed ?? [];
+          break;
+        }
         progress.abandoned_waits_and_tools = [decision.reason];
-        isStuckWaiting = false;
       }
-      if (isStuckWaiting) {
-        postponed = decision.postponed ?? [];
-        break;
-      }
-      at = settled;
+
+      worldNow = settledWorld;
       continue;
     }
+
     // Steps after a drain are left to a later run. Optional steps are not, because they run before the wait for the
     // drain.
     const isLeftToLaterRun = waitsForDrain && decision.optional !== true;
-    const all = planBackendRollout(withoutBlockedParts(v).view, decision);
-    for (const { title, steps, worldBefore } of all?.waves ?? [{ ...decision, worldBefore: at }])
+    const rollout = planBackendRollout(withoutBlockedParts(view).view, decision);
+    const nextWaves = rollout?.waves ?? [{ ...decision, worldBefore: worldNow }];
+    for (const { title, steps, worldBefore } of nextWaves)
       waves.push({ title, steps, worldBefore, ...(isLeftToLaterRun ? { isLeftToLaterRun } : {}) });
-    waitsForDrain ||= decision.steps.some(step => step.action === 'drain');
-    if (waves.length > limit) throw new Error(`the plan does not end: ${decision.title}`);
+    if (waves.length > maxWaves) throw new Error(`the plan does not end: ${decision.title}`);
+
     const operations = decision.steps.flatMap(step => step.operations);
-    at = all?.worldAfter ?? worldAfterOperations(operations, desired, at, progress);
+    worldNow = rollout?.worldAfter ?? worldAfterOperations(operations, desired, worldNow, progress);
+    waitsForDrain ||= decision.steps.some(step => step.action === 'drain');
   }
+
   for (const wave of waves) assertMachinesAccept(desired, wave);
-  return { waves, problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, worldAfter: at };
+
+  return { waves, problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, worldAfter: worldNow };
 }
 
 function assertMachinesAccept(desired: ClusterJson, { title, steps, worldBefore }: ParallelStepWave): void {
@@ -205,72 +233,119 @@ interface Rollout {
 }
 
 /**
- * Plans the whole rolling restart of the BEs at once, starting with `first`; null if each wave must be decided alone.
+ * Plans the whole rolling restart of the BEs at once, starting with `firstWave`; null if each wave must be decided alone.
  * This is a shortcut for large clusters: while all these BEs work, no restart affects the next one.
  */
-function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null {
-  const differ = v.backends.filter(needsNewContainerDefinition);
-  if (v.request.intent !== 'converge' || needsCanaryBackend(v)) return null;
-  if (differ.some(node => isChangeUntried(v, node) || tabletsLosingQuorum(v, new Set([node.key])).length > 0))
-    return null;
-  if (differ.some(node => pendingDataMoves(node.service, node.machine).length > 0 || mustWaitForFreedMemory(v, node)))
-    return null;
-  // The shortcut needs healthy BEs that are not draining: a draining BE would need its drain cancelled after its
-  // restart.
-  if (!differ.every(node => isServing(node) && node.row?.system_decommissioned === false)) return null;
-  if (!isDeepStrictEqual(restartNextBackends(v, differ, restartWithDeclaredVersion(v)), first)) return null;
-  const decisions = decisionsOver(v, differ);
+function planBackendRollout(view: ClusterView, firstWave: WaveDecision): Rollout | null {
+  const outdated = view.backends.filter(needsNewContainerDefinition);
+  if (!areRestartsIndependent(view, outdated)) return null;
+
+  const firstRestart = restartNextBackends(view, outdated, restartWithDeclaredVersion(view));
+  if (!isDeepStrictEqual(firstRestart, firstWave)) return null;
+
+  const decisions = decideAllRestarts(view, outdated);
   if (decisions === null) return null;
-  const actions = new Set(decisions.flatMap(({ steps }) => steps.map(step => step.action)));
+
   // Mixed actions mean that a release change may reverse its direction midway.
-  if (actions.size - Number(actions.has('readmit')) > 1) return null;
-  const hosts = [v.world.hosts];
-  for (const decision of decisions) hosts.push(hostsAfter(decision, v, hosts.at(-1) ?? {}));
-  const worldAfter = worldAfterHeartbeats(v.desired, { ...v.world, hosts: hosts.at(-1) ?? {} });
-  if (!isOnlyAbout(differ, v.world, worldAfter)) return null;
-  let at = v.world;
+  const restartActions = new Set(decisions.flatMap(({ steps }) => steps.map(step => step.action)));
+  restartActions.delete('readmit');
+  if (restartActions.size > 1) return null;
+
+  return simulateRollout(view, outdated, decisions);
+}
+
+/** Whether a deploy restarts these BEs, and none of them needs a look at the result of an earlier restart. */
+function areRestartsIndependent(view: ClusterView, backends: readonly BeNode[]): boolean {
+  if (view.request.intent !== 'converge' || needsCanaryBackend(view)) return false;
+
+  const isRisky = (node: BeNode) =>
+    isChangeUntried(view, node) || tabletsLosingQuorum(view, new Set([node.key])).length > 0;
+  if (backends.some(isRisky)) return false;
+
+  const needsOtherSteps = (node: BeNode) =>
+    pendingDataMoves(node.service, node.machine).length > 0 || mustWaitForFreedMemory(view, node);
+  if (backends.some(needsOtherSteps)) return false;
+
+  // A draining BE would need its drain cancelled after its restart.
+  return backends.every(node => isServing(node) && node.row?.system_decommissioned === false);
+}
+
+/** Gives each wave the world at its start. Returns null if the waves change more than these BEs and their machines. */
+function simulateRollout(
+  view: ClusterView,
+  backends: readonly BeNode[],
+  decisions: readonly WaveDecision[],
+): Rollout | null {
+  const { desired, world } = view;
+
+  const hostsAfterEachWave: World['hosts'][] = [];
+  let hosts = world.hosts;
+  for (const decision of decisions) {
+    hosts = hostsAfterWave(decision, view, hosts);
+    hostsAfterEachWave.push(hosts);
+  }
+
+  const worldAfter = worldAfterHeartbeats(desired, { ...world, hosts });
+  if (!differsOnlyIn(backends, world, worldAfter)) return null;
+
+  let worldNow = world;
   const waves = decisions.map((decision, index) => {
-    const worldBefore = at;
-    at = { ...at, hosts: hosts[index + 1] ?? {}, cluster: rowsAfter(decision, v, at, worldAfter) };
-    at = statementsOf(decision).reduce((world, statement) => worldAfterOperation(statement, v.desired, world), at);
+    const worldBefore = worldNow;
+
+    const cluster = rowsAfterWave(decision, view, worldBefore, worldAfter);
+    worldNow = { ...worldBefore, hosts: hostsAfterEachWave[index] ?? {}, cluster };
+    for (const statement of statementsOf(decision)) worldNow = worldAfterOperation(statement, desired, worldNow);
+
     return { ...decision, worldBefore };
   });
+
   return { waves, worldAfter };
 }
 
-function decisionsOver(v: ClusterView, differ: readonly BeNode[]): readonly WaveDecision[] | null {
-  const roll = restartWithDeclaredVersion(v);
+/** Returns the waves that restart these BEs and take them off the blacklists again; null if a restart has to wait. */
+function decideAllRestarts(view: ClusterView, backends: readonly BeNode[]): readonly WaveDecision[] | null {
+  const strategy = restartWithDeclaredVersion(view);
   const decisions: WaveDecision[] = [];
-  for (let left = differ; left.length > 0; ) {
-    const decision = restartNextBackends(v, left, roll);
-    if (decision?.kind !== 'wave') return null;
-    decisions.push(decision);
-    const done = keysOf(decision);
-    const readmission = unblacklistWaveAfterSteps(decision.steps, left);
+  let remaining = backends;
+
+  while (remaining.length > 0) {
+    const restart = restartNextBackends(view, remaining, strategy);
+    if (restart?.kind !== 'wave') return null;
+    decisions.push(restart);
+
+    const readmission = unblacklistWaveAfterSteps(restart.steps, remaining);
     if (readmission?.kind === 'wave') decisions.push(readmission);
-    left = left.filter(node => !done.has(node.key));
+
+    const restartedKeys = nodeKeysOf(restart);
+    remaining = remaining.filter(node => !restartedKeys.has(node.key));
   }
+
   return decisions;
 }
 
 const statementsOf = ({ steps }: WaveDecision): Operation[] =>
   steps.flatMap(step => step.operations).filter(({ kind }) => kind === 'sql');
 
-const keysOf = ({ steps }: WaveDecision): ReadonlySet<string> =>
+const nodeKeysOf = ({ steps }: WaveDecision): ReadonlySet<string> =>
   new Set(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
 
 /** Whether only these BEs and their machines differ between the two worlds. */
-function isOnlyAbout(nodes: readonly BeNode[], before: World, end: World): boolean {
-  const rows = new Set(nodes.map(node => node.row));
-  const hosts = new Set(nodes.map(node => node.host.address));
-  return (
-    isDeepStrictEqual(withoutBackends(before), withoutBackends(end)) &&
-    rowsOf(before).every((row, at) => row === rowsOf(end)[at] || rows.has(row)) &&
-    Object.keys(end.hosts).every(address => before.hosts[address] === end.hosts[address] || hosts.has(address))
+function differsOnlyIn(backends: readonly BeNode[], before: World, after: World): boolean {
+  if (!isDeepStrictEqual(withoutBackends(before), withoutBackends(after))) return false;
+
+  const ownRows = new Set(backends.map(node => node.row));
+  const rowsAfter = backendRowsOf(after);
+  const keepsOtherRows = backendRowsOf(before).every((row, index) => row === rowsAfter[index] || ownRows.has(row));
+
+  const ownHosts = new Set(backends.map(node => node.host.address));
+  const keepsOtherHosts = Object.keys(after.hosts).every(
+    address => before.hosts[address] === after.hosts[address] || ownHosts.has(address),
   );
+
+  return keepsOtherRows && keepsOtherHosts;
 }
 
-const rowsOf = ({ cluster }: World): readonly BackendRow[] => (cluster.known ? cluster.value.backends : []);
+const backendRowsOf = ({ cluster }: World): readonly BackendRow[] => (cluster.known ? cluster.value.backends : []);
 
 const withoutBackends = (world: World) => ({
   ...world,
@@ -279,26 +354,42 @@ const withoutBackends = (world: World) => ({
 });
 
 /** Returns the machines after this wave, whose BEs answer again. */
-function hostsAfter({ steps }: WaveDecision, { desired, world }: ClusterView, before: World['hosts']): World['hosts'] {
-  const hosts = { ...before };
+function hostsAfterWave(
+  { steps }: WaveDecision,
+  { desired, world }: ClusterView,
+  hostsBefore: World['hosts'],
+): World['hosts'] {
+  const hosts = { ...hostsBefore };
+
   for (const { host, operations } of steps) {
     const address = host ?? '';
     for (const operation of operations) {
       // Pass only this machine, because `worldAfterOperation` copies the record of all machines that it is given.
-      const alone = { ...world, hosts: { [address]: hosts[address] as KnownOrUnknown<ObservedMachine> } };
-      const machine = worldAfterOperation(operation, desired, alone).hosts[address];
+      const worldOfMachine = { ...world, hosts: { [address]: hosts[address] as KnownOrUnknown<ObservedMachine> } };
+      const machine = worldAfterOperation(operation, desired, worldOfMachine).hosts[address];
       if (machine?.known === true)
         hosts[address] = knownValue(withHealthyContainers(machine.value, address, world.node_answers));
     }
   }
+
   return hosts;
 }
 
 /** Returns the rows after this wave: each of its BEs gets its row from the end of the rollout. */
-function rowsAfter(decision: WaveDecision, v: ClusterView, { cluster }: World, end: World): World['cluster'] {
+function rowsAfterWave(
+  decision: WaveDecision,
+  view: ClusterView,
+  { cluster }: World,
+  finalWorld: World,
+): World['cluster'] {
   if (!cluster.known) return cluster;
-  const keys = keysOf(decision);
-  const done = new Set(v.backends.filter(node => keys.has(node.key)).map(node => node.row));
-  const backends = cluster.value.backends.map((row, at) => (done.has(row) ? (rowsOf(end)[at] ?? row) : row));
+
+  const restartedKeys = nodeKeysOf(decision);
+  const restartedRows = new Set(view.backends.filter(node => restartedKeys.has(node.key)).map(node => node.row));
+
+  const finalRows = backendRowsOf(finalWorld);
+  const backends = cluster.value.backends.map((row, index) =>
+    restartedRows.has(row) ? (finalRows[index] ?? row) : row,
+  );
   return knownValue({ ...cluster.value, backends });
 }

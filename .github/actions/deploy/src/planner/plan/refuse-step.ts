@@ -8,36 +8,40 @@ import { type Step, stepTitle } from '../world/step.ts';
 
 /**
  * The last check before a step starts: the cluster may have changed since the plan was made.
- * @param v built from the world that was read right before the wave
- * @param locked addresses of the hosts whose lock this run holds
+ * @param view built from the world that was read right before the wave
+ * @param lockedHosts addresses of the hosts whose lock this run holds
  * @returns why the step must not start; null: it may
  */
-export function whyStepMustNotStart(step: Step, v: ClusterView, locked: ReadonlySet<string>): Refusal | null {
+export function whyStepMustNotStart(step: Step, view: ClusterView, lockedHosts: ReadonlySet<string>): Refusal | null {
   const title = stepTitle(step);
   const refuse = (code: Problem['code'], message: string, advice: Advice): Refusal => ({
     ...planProblem(code, step.host, message, advice),
     step: title,
   });
-  const reason = whyAnyGateFails(step.gates, v);
-  if (reason !== null)
+
+  const gateFailure = whyAnyGateFails(step.gates, view);
+  if (gateFailure !== null)
     return refuse(
       'E_GATE',
-      `The step "${title}" was not started: ${reason}.`,
+      `The step "${title}" was not started: ${gateFailure}.`,
       way`The cluster changed during this run. ${DEPLOY} again.`,
     );
-  if (step.outage !== null && !v.desired.allow_outage)
+
+  if (step.outage !== null && !view.desired.allow_outage)
     return refuse(
       'E_OUTAGE',
       `${title} causes an outage of ${step.outage}.`,
       way`Set ${ALLOW_OUTAGE} in cluster.yaml if that is acceptable now.`,
     );
+
   // The row of a node whose machine is gone is dropped by SQL alone, which needs no lock there.
-  const touches = step.operations.some(operation => operation.kind !== 'sql');
-  if (touches && step.host !== null && !locked.has(step.host))
+  const touchesMachine = step.operations.some(operation => operation.kind !== 'sql');
+  if (touchesMachine && step.host !== null && !lockedHosts.has(step.host))
     return refuse(
       'E_PLAN_CHANGED',
       `This run now has to ${title}, but it does not hold the lock of that machine.`,
       way`${DEPLOY} again: the next run makes a new plan.`,
     );
+
   return null;
 }

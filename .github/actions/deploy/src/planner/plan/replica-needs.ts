@@ -2,7 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { backendToRejoin } from '../rules/rejoin.ts';
 import { pendingVersionChange } from '../rules/release-turns.ts';
-import { allBackends, type ClusterView, isComputeNode, needsNewContainerDefinition } from '../world/cluster-view.ts';
+import {
+  allBackends,
+  type BeNode,
+  type ClusterView,
+  isComputeNode,
+  needsNewContainerDefinition,
+} from '../world/cluster-view.ts';
 import { mountedDataCopies } from '../world/data-moves.ts';
 import { maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { hasTabletsToDrain } from '../world/member-rows.ts';
@@ -18,33 +24,42 @@ import { decideNext } from './next.ts';
  */
 
 /** Whether the planner, which has made this decision without the replicas, could make another one with them. */
-export const dependsOnReplicas = (v: ClusterView, decision: PlannerDecision): boolean =>
-  v.rows !== null &&
-  !isDeepStrictEqual(decideNext({ ...v, world: { ...v.world, replicas: FLAWLESS_REPLICAS } }), decision);
+export function dependsOnReplicas(view: ClusterView, decision: PlannerDecision): boolean {
+  if (view.rows === null) return false;
 
-const mayGiveUpData = (v: ClusterView): boolean =>
-  v.backends.some(lacksData) || (v.request.intent === 'rejoin' && backendToRejoin(v) !== null);
+  const viewWithFlawlessReplicas = { ...view, world: { ...view.world, replicas: FLAWLESS_REPLICAS } };
+  return !isDeepStrictEqual(decideNext(viewWithFlawlessReplicas), decision);
+}
+
+const mayGiveUpData = (view: ClusterView): boolean =>
+  view.backends.some(lacksData) || (view.request.intent === 'rejoin' && backendToRejoin(view) !== null);
 
 /** Whether a decision may depend on where the healthy tablets are, and not only on the unhealthy ones. */
-export const needsReplicaPlaces = (v: ClusterView): boolean =>
-  maxBackendsUnavailable(v.desired) > 1 || mayGiveUpData(v);
+export const needsReplicaPlaces = (view: ClusterView): boolean =>
+  maxBackendsUnavailable(view.desired) > 1 || mayGiveUpData(view);
 
 /** Whether any step of the plan may depend on the replicas, so that they are read before it is made. */
-export function planNeedsReplicas(v: ClusterView): boolean {
-  const { intent, hosts, service } = v.request;
+export function planNeedsReplicas(view: ClusterView): boolean {
+  const { intent, hosts, service } = view.request;
+
   // The stop of the whole cluster has no gate, and must not wait for a slow leader.
   if (intent === 'stop' && hosts === null && service === null) return false;
-  const chosen = allBackends(v).filter(node => node.isSelectedForRun && node.row !== null && !isComputeNode(node));
-  if (mayGiveUpData(v)) return true;
-  if (intent !== 'converge') return chosen.length > 0 && ['restart', 'reboot', 'stop', 'rejoin'].includes(intent);
-  return (
-    pendingVersionChange(v) !== null ||
-    chosen.some(node =>
-      v.leavingBackends.includes(node)
-        ? node.row?.system_decommissioned === false
-        : needsNewContainerDefinition(node) || mountedDataCopies(node.service, node.machine).length > 0,
-    )
+  if (mayGiveUpData(view)) return true;
+
+  const selectedBackends = allBackends(view).filter(
+    node => node.isSelectedForRun && node.row !== null && !isComputeNode(node),
   );
+  if (intent !== 'converge')
+    return selectedBackends.length > 0 && ['restart', 'reboot', 'stop', 'rejoin'].includes(intent);
+
+  return pendingVersionChange(view) !== null || selectedBackends.some(backend => deployNeedsReplicasFor(view, backend));
+}
+
+/** Whether a deploy begins to drain this BE, restarts it, or has copied its data. */
+function deployNeedsReplicasFor(view: ClusterView, backend: BeNode): boolean {
+  if (view.leavingBackends.includes(backend)) return backend.row?.system_decommissioned === false;
+
+  return needsNewContainerDefinition(backend) || mountedDataCopies(backend.service, backend.machine).length > 0;
 }
 
 /**

@@ -22,7 +22,7 @@ export interface TimelineBar {
  * pulls and the tablets of a drain are not included, because nobody can predict their time. The same is true for
  * commands before a reboot; a reboot counts as two minutes.
  */
-const SECONDS: Readonly<Record<StepAction, number>> = {
+const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   prepare: 0,
   found: 16,
   join: 20,
@@ -83,18 +83,18 @@ const SECONDS: Readonly<Record<StepAction, number>> = {
 };
 
 /** Minimum seconds of an FE's graceful exit, so that load balancers notice it (min_graceful_exit_time_second). */
-const GRACEFUL_EXIT = 15;
+const GRACEFUL_EXIT_SECONDS = 15;
 
 /** The node that gets settings first is watched for three heartbeats. */
-const TRIAL = 15;
+const TRIAL_SECONDS = 15;
 
-const isTrial = (one: Operation): boolean => one.kind === 'sql' && 'is_first_trial' in one.statement;
+const isTrial = (operation: Operation): boolean => operation.kind === 'sql' && 'is_first_trial' in operation.statement;
 
 /**
  * Extra seconds of a BE's restart. A real BE takes 1 s to leave, waits 3 s for a heartbeat, and exits in 9 s. It starts
  * faster than an FE, but under writes its replicas then need 4 to 7 s to catch up before the next BE may stop.
  */
-const BE_EXIT = 13;
+const BE_EXIT_SECONDS = 13;
 
 const restartsBackend = ({ action, service }: Pick<Step, 'action' | 'service'>): boolean =>
   RESTART_ACTIONS.has(action) && service !== null && nodeKindOfService(service) === 'be';
@@ -103,22 +103,25 @@ const restartsBackend = ({ action, service }: Pick<Step, 'action' | 'service'>):
 const COPY_BYTES_PER_SECOND = 100 * 2 ** 20;
 
 /** Returns the expected seconds of one step on a node with little data. Only a copy's time depends on the data size. */
-export const expectedSeconds = ({
+export function expectedSeconds({
   action,
   service,
   operations,
-}: Pick<Step, 'action' | 'service' | 'operations'>): number =>
-  SECONDS[action] +
-  (restartsBackend({ action, service }) ? BE_EXIT : 0) +
-  (operations.some(operation => 'graceful' in operation) ? GRACEFUL_EXIT : 0) +
-  (operations.some(isTrial) ? TRIAL : 0) +
-  operations.reduce(
-    (sum, one) => sum + (one.kind === 'copyData' ? Math.round((one.bytes ?? 0) / COPY_BYTES_PER_SECOND) : 0),
-    0,
-  );
+}: Pick<Step, 'action' | 'service' | 'operations'>): number {
+  let seconds = SECONDS_BY_ACTION[action];
 
-const startsFrontend = (one: Operation): boolean =>
-  (one.kind === 'activate' || one.kind === 'restart') && one.service === 'starrocks-fe';
+  if (restartsBackend({ action, service })) seconds += BE_EXIT_SECONDS;
+  if (operations.some(operation => 'graceful' in operation)) seconds += GRACEFUL_EXIT_SECONDS;
+  if (operations.some(isTrial)) seconds += TRIAL_SECONDS;
+
+  for (const operation of operations)
+    if (operation.kind === 'copyData') seconds += Math.round((operation.bytes ?? 0) / COPY_BYTES_PER_SECOND);
+
+  return seconds;
+}
+
+const startsFrontend = (operation: Operation): boolean =>
+  (operation.kind === 'activate' || operation.kind === 'restart') && operation.service === 'starrocks-fe';
 
 /** Returns the expected seconds of one step in this cluster, whose catalog makes the start of an FE longer. */
 export const expectedSecondsIn = (world: World, step: Step): number =>
@@ -126,19 +129,32 @@ export const expectedSecondsIn = (world: World, step: Step): number =>
 
 /** When each step is expected to run. The steps of a wave start together, after the previous wave. */
 export function planTimeline(waves: readonly ParallelStepWave[]): TimelineBar[] {
-  let from = 0;
-  return waves
-    .filter(wave => !wave.isLeftToLaterRun)
-    .flatMap(({ steps, worldBefore }) => {
-      const bars: TimelineBar[] = [];
-      for (const step of steps.filter(({ action }) => SECONDS[action] > 0)) {
-        const { host, service, action, waitsForEarlierSteps } = step;
-        const begin = waitsForEarlierSteps ? Math.max(from, ...bars.map(bar => bar.to)) : from;
-        bars.push({ host, service, action, from: begin, to: begin + expectedSecondsIn(worldBefore, step) });
-      }
-      from = Math.max(from, ...bars.map(bar => bar.to));
-      return bars.map(bar =>
-        bars.some(other => other.from === bar.from && other.to > bar.to) ? { ...bar, beside: true } : bar,
-      );
-    });
+  const timeline: TimelineBar[] = [];
+  let waveStart = 0;
+
+  for (const wave of waves) {
+    if (wave.isLeftToLaterRun) continue;
+
+    const bars = barsOfWave(wave, waveStart);
+    timeline.push(...bars);
+    waveStart = endOfBars(bars, waveStart);
+  }
+
+  return timeline;
 }
+
+/** Returns a bar for each step of the wave that takes time. */
+function barsOfWave({ steps, worldBefore }: ParallelStepWave, waveStart: number): TimelineBar[] {
+  const bars: TimelineBar[] = [];
+  for (const step of steps.filter(({ action }) => SECONDS_BY_ACTION[action] > 0)) {
+    const { host, service, action, waitsForEarlierSteps } = step;
+    const from = waitsForEarlierSteps ? endOfBars(bars, waveStart) : waveStart;
+    bars.push({ host, service, action, from, to: from + expectedSecondsIn(worldBefore, step) });
+  }
+
+  const isBesideLongerBar = (bar: TimelineBar) => bars.some(other => other.from === bar.from && other.to > bar.to);
+  return bars.map(bar => (isBesideLongerBar(bar) ? { ...bar, beside: true } : bar));
+}
+
+const endOfBars = (bars: readonly TimelineBar[], waveStart: number): number =>
+  Math.max(waveStart, ...bars.map(bar => bar.to));

@@ -10,25 +10,35 @@ import type { PlannerDecision } from '../world/step.ts';
 type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
 
 /** Returns the problem with which a run ends when the limit of this wait is over. */
-export function timeoutProblem(v: ClusterView, wait: Wait): Refusal {
+export function timeoutProblem(view: ClusterView, wait: Wait): Refusal {
   const { reason, limit_seconds, limit_key, replica_obstacle: obstacle, hosts_to_observe } = wait;
-  const message = `Timed out after ${limit_seconds} s${limit_key === null ? '' : ` (\`timeouts.${limit_key}\`)`} waiting until ${reason}${obstacle === undefined ? '' : `: ${obstacle}`}.`;
-  const advice = obstacle === undefined ? anyOf(DIAGNOSE, adviceForFailedElection(v)) : adviceForTablets(v);
+
+  const limitSetting = limit_key === null ? '' : ` (\`timeouts.${limit_key}\`)`;
+  const cause = obstacle === undefined ? '' : `: ${obstacle}`;
+  const message = `Timed out after ${limit_seconds} s${limitSetting} waiting until ${reason}${cause}.`;
+
+  const advice = obstacle === undefined ? anyOf(DIAGNOSE, adviceForFailedElection(view)) : adviceForTablets(view);
   return { ...planProblem('E_NOT_READY', hosts_to_observe[0] ?? null, message, advice), step: 'wait' };
 }
 
 function adviceForTablets({ world: { replicas } }: ClusterView): Advice {
   if (!replicas.known)
     return way`Check the load on the leader. If it is only slow, raise ${yamlKey('timeouts.query')} and ${RUN_AGAIN}.`;
-  const lagging = Object.keys(replicas.value.versions_behind_by_table).sort();
-  const pause = byHand('other', `pause the loads into ${abbreviateList(lagging, 2)}`);
-  return anyOf(
-    lagging.length > 0
-      ? way`New writes can leave a repaired replica behind again. ${pause}, then ${DEPLOY} again.`
-      : anyOf(
-          way`${command('status')} names the damage. Give these tables as many working BEs as they have replicas,`,
-          way`or write ${ALLOW_OUTAGE} into cluster.yaml if their writes may fail for now.`,
-        ),
-    way`To wait longer, raise ${yamlKey('timeouts.be_ready')}.`,
+
+  const waitLonger = way`To wait longer, raise ${yamlKey('timeouts.be_ready')}.`;
+
+  const laggingTables = Object.keys(replicas.value.versions_behind_by_table).sort();
+  if (laggingTables.length > 0) {
+    const pauseLoads = byHand('other', `pause the loads into ${abbreviateList(laggingTables, 2)}`);
+    return anyOf(
+      way`New writes can leave a repaired replica behind again. ${pauseLoads}, then ${DEPLOY} again.`,
+      waitLonger,
+    );
+  }
+
+  const repairOrAllowOutage = anyOf(
+    way`${command('status')} names the damage. Give these tables as many working BEs as they have replicas,`,
+    way`or write ${ALLOW_OUTAGE} into cluster.yaml if their writes may fail for now.`,
   );
+  return anyOf(repairOrAllowOutage, waitLonger);
 }
