@@ -40,87 +40,99 @@ import {
 } from './release-turns.ts';
 
 /** Returns all reasons why the release cannot change now; [] if it can. */
-export function versionProblems(v: ClusterView): Refusal[] {
-  const change = pendingVersionChange(v);
+export function versionProblems(view: ClusterView): Refusal[] {
+  const change = pendingVersionChange(view);
   // A lost majority must be recovered first, whatever the release.
-  if (change === null || isMajorityLost(v)) return [];
-  const { version } = v.desired;
-  const older = nodesOfOtherRelease<ClusterNode>(v, v.backends).find(
-    node => !isNewerThanDeclared(v, releaseAt(node) ?? version),
-  );
-  if (change.direction === 'downgrade' && older !== undefined) {
-    const message = `cluster.yaml says ${version}; an FE runs ${change.fromRelease}, and ${older.key} runs ${releaseAt(older)}.`;
-    return [
-      planProblem(
-        'E_VERSION_MIXED',
-        older.host.address,
-        message,
-        way`${setRelease(change.fromRelease)}, and ${DEPLOY} that first.`,
-      ),
-    ];
-  }
-  const path = pathProblems(v).map(({ fromRelease, why, advice }) =>
-    planProblem('E_VERSION_PATH', null, `StarRocks ${fromRelease} cannot change to ${version}: ${why}.`, advice),
-  );
-  const part =
-    v.request.hosts !== null || v.request.service !== null
-      ? [
-          planProblem(
-            'E_VERSION_PART',
-            null,
-            `The change from ${change.fromRelease} to ${version} must cover all machines, not only some of them.`,
-            way`${DEPLOY} to all hosts and services.`,
-          ),
-        ]
-      : [];
-  const away = v.desired.hosts
-    .filter(host => v.world.hosts[host.address]?.known !== true)
-    .map(host =>
-      planProblem(
-        'E_VERSION_AWAY',
-        host.address,
-        `The change from ${change.fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
-        anyOf(adviceForAbsentMachine(host, v), adviceForNodesLeftStopped(v)),
-      ),
-    );
-  const others = otherPendingChanges(v);
-  // One order for all: a person who follows two opposite hints deploys neither change.
-  const isReleaseFirst = hasBegun(v) || others.every(({ kind }) => kind === 'role');
+  if (change === null || isMajorityLost(view)) return [];
+
+  const mixedReleases = mixedReleasesProblem(view, change);
+  if (mixedReleases !== null) return [mixedReleases];
+
   return [
-    ...path,
-    ...part,
-    ...away,
-    ...others.map(what =>
-      planProblem(
-        'E_VERSION_AND_MORE',
-        what.node.host.address,
-        `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.node.key} ${OTHER_CHANGE_TEXTS[what.kind]}.`,
-        oneAfterTheOther(change, what, isReleaseFirst),
-      ),
-    ),
+    ...pathProblems(view),
+    ...partialRunProblems(view, change),
+    ...absentMachineProblems(view, change),
+    ...otherChangeProblems(view, change),
   ];
 }
 
+/** Refuses a downgrade of the FEs while a BE needs an upgrade, because the two directions have opposite orders. */
+function mixedReleasesProblem(view: ClusterView, { direction, fromRelease }: VersionChange): Refusal | null {
+  const { version } = view.desired;
+  const olderBackend = nodesOfOtherRelease(view, view.backends).find(
+    node => !isNewerThanDeclared(view, releaseAt(node) ?? version),
+  );
+  if (direction !== 'downgrade' || olderBackend === undefined) return null;
+
+  return planProblem(
+    'E_VERSION_MIXED',
+    olderBackend.host.address,
+    `cluster.yaml says ${version}; an FE runs ${fromRelease}, and ${olderBackend.key} runs ${releaseAt(olderBackend)}.`,
+    way`${setRelease(fromRelease)}, and ${DEPLOY} that first.`,
+  );
+}
+
+function partialRunProblems({ request, desired }: ClusterView, { fromRelease }: VersionChange): Refusal[] {
+  const coversWholeCluster = request.hosts === null && request.service === null;
+  if (coversWholeCluster) return [];
+
+  const message = `The change from ${fromRelease} to ${desired.version} must cover all machines, not only some of them.`;
+  return [planProblem('E_VERSION_PART', null, message, way`${DEPLOY} to all hosts and services.`)];
+}
+
+function absentMachineProblems(view: ClusterView, { fromRelease }: VersionChange): Refusal[] {
+  const { version, hosts } = view.desired;
+  const absentHosts = hosts.filter(host => view.world.hosts[host.address]?.known !== true);
+
+  return absentHosts.map(host =>
+    planProblem(
+      'E_VERSION_AWAY',
+      host.address,
+      `The change from ${fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyMachineIsUnseen(view, host.address)}.`,
+      anyOf(adviceForAbsentMachine(host, view), adviceForNodesLeftStopped(view)),
+    ),
+  );
+}
+
+function otherChangeProblems(view: ClusterView, change: VersionChange): Refusal[] {
+  const otherChanges = otherPendingChanges(view);
+
+  // One order for all: a person who follows two opposite hints deploys neither change.
+  const isReleaseFirst = hasReleaseChangeBegun(view) || otherChanges.every(({ kind }) => kind === 'role');
+
+  return otherChanges.map(otherChange =>
+    planProblem(
+      'E_VERSION_AND_MORE',
+      otherChange.node.host.address,
+      `The release changes from ${change.fromRelease} to ${view.desired.version}, and at the same time ${otherChange.node.key} ${OTHER_CHANGE_TEXTS[otherChange.kind]}.`,
+      adviceToSeparateChanges(change, otherChange, isReleaseFirst),
+    ),
+  );
+}
+
 /** A refused deploy starts nothing, although clients may need these nodes while a machine is away. null if all run. */
-function adviceForNodesLeftStopped(v: ClusterView): Advice | null {
-  const stopped = [...v.frontends, ...v.backends].filter(node => node.state.process === 'stopped');
-  if (stopped.length === 0) return null;
-  const start = command('start', { host: [...new Set(stopped.map(({ host }) => host.address))].join(',') });
-  const keys = stopped.map(({ key }) => key);
+function adviceForNodesLeftStopped(view: ClusterView): Advice | null {
+  const stoppedNodes = [...view.frontends, ...view.backends].filter(node => node.state.process === 'stopped');
+  if (stoppedNodes.length === 0) return null;
+
+  const addresses = new Set(stoppedNodes.map(({ host }) => host.address));
+  const start = command('start', { host: [...addresses].join(',') });
+  const keys = stoppedNodes.map(({ key }) => key);
   return way`Down too: ${abbreviateList(keys, 5)}. Start ${keys.length === 1 ? 'it' : 'them'} now with ${start}.`;
 }
 
-const hasBegun = (v: ClusterView): boolean =>
-  [...v.frontends, ...v.backends].some(node => releaseAt(node) === v.desired.version);
+const hasReleaseChangeBegun = (view: ClusterView): boolean =>
+  [...view.frontends, ...view.backends].some(node => releaseAt(node) === view.desired.version);
 
-function oneAfterTheOther(
+function adviceToSeparateChanges(
   { fromRelease }: VersionChange,
   { node, kind }: OtherChange,
   isReleaseFirst: boolean,
 ): Advice {
-  const undo = kind === 'role' ? keepRole(node) : REVERT_EDIT;
-  const releaseFirst = phrase`${undo}, and ${DEPLOY} the release first`;
+  const undoEdit = kind === 'role' ? keepRole(node) : REVERT_EDIT;
+  const releaseFirst = phrase`${undoEdit}, and ${DEPLOY} the release first`;
   const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
+
   return isReleaseFirst
     ? anyOf(way`${releaseFirst}.`, way`Or ${editFirst}.`)
     : anyOf(way`${editFirst}.`, way`Or ${releaseFirst}.`);
@@ -129,8 +141,10 @@ function oneAfterTheOther(
 const REVERT_EDIT = worded({ edit: 'revert' }, 'revert that edit for now');
 
 /** There may be no edit to revert: `recover` makes a follower of an observer. */
-const keepRole = ({ row }: ClusterNode): RemedyPhrase =>
-  phrase`write ${yamlLine('fe', row !== null && 'role' in row && row.role === 'OBSERVER' ? 'observer' : 'follower')} at that host for now`;
+function keepRole({ row }: ClusterNode): RemedyPhrase {
+  const isObserver = row !== null && 'role' in row && row.role === 'OBSERVER';
+  return phrase`write ${yamlLine('fe', isObserver ? 'observer' : 'follower')} at that host for now`;
+}
 
 export const setRelease = (release: string): RemedyPhrase =>
   worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
@@ -138,71 +152,100 @@ export const setRelease = (release: string): RemedyPhrase =>
 const stayOn = (release: string): Advice => way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
 
 /** Returns how an upgrade is rolled back that has left the cluster without a leader; null in any other cluster. */
-function rollBackWithoutLeader(v: ClusterView): Advice | null {
-  if (v.rows !== null) return null;
-  const followers = v.frontends.filter(votesByMetadata);
-  const newer = nodesOfOtherRelease(v, followers);
-  if (canElectLeaderWithout(v, newer))
-    return way`A leader with ${v.desired.version} can take the newer FEs back: run ${command('start')}, and ${DEPLOY} again.`;
-  const crashing = newer.filter(isCrashLooping).map(placeOfNode);
-  if (crashing.length === 0) return null;
-  const swap = {
-    remedies: crashing.map(place => ({ fix: 'restore-metadata-copy', ...place }) as const),
+function adviceToRollBackWithoutLeader(view: ClusterView): Advice | null {
+  if (view.rows !== null) return null;
+
+  const followers = view.frontends.filter(votesByMetadata);
+  const newerFollowers = nodesOfOtherRelease(view, followers);
+  if (canElectLeaderWithout(view, newerFollowers))
+    return way`A leader with ${view.desired.version} can take the newer FEs back: run ${command('start')}, and ${DEPLOY} again.`;
+
+  const crashingPlaces = newerFollowers.filter(isCrashLooping).map(placeOfNode);
+  if (crashingPlaces.length === 0) return null;
+
+  const hosts = joinWithAnd(crashingPlaces.map(({ host }) => host));
+  const restoreCopy = {
+    remedies: crashingPlaces.map(place => ({ fix: 'restore-metadata-copy', ...place }) as const),
     text: 'run `docker rm -f starrocks-fe` there, move the metadata folder aside, and give its name to the newest `.copy-…` beside it',
   };
-  return way`If the FE on ${joinWithAnd(crashing.map(({ host }) => host))} has never worked with the new release, ${swap}. Then ${DEPLOY}, and accept that older copy.`;
+  return way`If the FE on ${hosts} has never worked with the new release, ${restoreCopy}. Then ${DEPLOY}, and accept that older copy.`;
 }
 
 const hasNeverJoined = (node: FeNode): boolean => isFrontendWithoutMetadata(node) && awaitsFirstHeartbeat(node);
 
-/** The first reason for each running release that cannot change to the declared one. */
-function pathProblems(
-  v: ClusterView,
-): { readonly fromRelease: string; readonly why: string; readonly advice: Advice }[] {
-  const ways = (['fe', 'be'] as const).flatMap(kind =>
-    otherReleasesOf(
-      v,
-      kind === 'fe' ? v.frontends.filter(node => !rollsBackByRejoining(v, node) && !hasNeverJoined(node)) : v.backends,
-    ).flatMap(from => {
-      const obstacle = directVersionChangeObstacle(kind, from, v.desired.version);
-      return obstacle === null
-        ? []
-        : [
-            {
-              fromRelease: from,
-              why: obstacle.why,
-              advice: anyOf(kind === 'fe' ? rollBackWithoutLeader(v) : null, obstacle.advice, stayOn(from)),
-            },
-          ];
-    }),
-  );
-  const [newest] = otherReleasesOf(v, v.backends).toReversed();
-  const { irreversible_settings: settings = knownValue([]) } = v.world;
-  const [setting] = settings.known ? settings.value : [];
-  if (newest !== undefined && !settings.known && isNewerThanDeclared(v, newest)) {
-    const why = `it is unknown whether BEs write data that ${seriesOf(v.desired.version)} cannot read (${settings.reason})`;
-    ways.unshift({
-      fromRelease: newest,
-      why,
-      advice: anyOf(
-        manualWay('Stop each BE that hangs,'),
-        way`or raise ${yamlKey('timeouts.query')}, and ${DEPLOY} again.`,
-      ),
-    });
-  }
-  if (newest !== undefined && setting !== undefined && isNewerThanDeclared(v, newest)) {
-    const why = `BEs have written data with \`${setting}\`, which ${seriesOf(v.desired.version)} cannot read`;
-    const advice = anyOf(
-      stayOn(newest),
-      'To roll back, bootstrap a cluster of the older release, and copy the tables.',
-    );
-    ways.unshift({ fromRelease: newest, why, advice });
-  }
-  return ways.filter(({ fromRelease }, at) => ways.findIndex(one => one.fromRelease === fromRelease) === at);
+/** A reason why a running release cannot change to the declared one. */
+interface PathObstacle {
+  readonly fromRelease: string;
+  readonly why: string;
+  readonly advice: Advice;
 }
 
-function whyUnseen(v: ClusterView, address: string): string {
-  const answer = v.world.hosts[address];
+/** Returns the first reason for each running release that cannot change to the declared one. */
+function pathProblems(view: ClusterView): Refusal[] {
+  const frontendsKeepingMetadata = view.frontends.filter(
+    node => !rollsBackByRejoining(view, node) && !hasNeverJoined(node),
+  );
+  const obstacles = [
+    ...unreadableDataObstacles(view),
+    ...directChangeObstacles(view, 'fe', frontendsKeepingMetadata),
+    ...directChangeObstacles(view, 'be', view.backends),
+  ];
+
+  const isFirstOfItsRelease = (obstacle: PathObstacle) =>
+    obstacle === obstacles.find(({ fromRelease }) => fromRelease === obstacle.fromRelease);
+
+  return obstacles
+    .filter(isFirstOfItsRelease)
+    .map(({ fromRelease, why, advice }) =>
+      planProblem(
+        'E_VERSION_PATH',
+        null,
+        `StarRocks ${fromRelease} cannot change to ${view.desired.version}: ${why}.`,
+        advice,
+      ),
+    );
+}
+
+/** Returns an obstacle for each release of these nodes that StarRocks cannot change to the declared one in one step. */
+function directChangeObstacles(view: ClusterView, kind: 'fe' | 'be', nodes: readonly ClusterNode[]): PathObstacle[] {
+  return otherReleasesOf(view, nodes).flatMap(fromRelease => {
+    const obstacle = directVersionChangeObstacle(kind, fromRelease, view.desired.version);
+    if (obstacle === null) return [];
+
+    const rollBack = kind === 'fe' ? adviceToRollBackWithoutLeader(view) : null;
+    return [{ fromRelease, why: obstacle.why, advice: anyOf(rollBack, obstacle.advice, stayOn(fromRelease)) }];
+  });
+}
+
+/** Returns an obstacle to a downgrade if BEs have written data that the older release cannot read, or may have. */
+function unreadableDataObstacles(view: ClusterView): PathObstacle[] {
+  const newestRelease = otherReleasesOf(view, view.backends).at(-1);
+  if (newestRelease === undefined || !isNewerThanDeclared(view, newestRelease)) return [];
+
+  const declaredSeries = seriesOf(view.desired.version);
+  const { irreversible_settings: settings = knownValue([]) } = view.world;
+  if (!settings.known) {
+    const why = `it is unknown whether BEs write data that ${declaredSeries} cannot read (${settings.reason})`;
+    const advice = anyOf(
+      manualWay('Stop each BE that hangs,'),
+      way`or raise ${yamlKey('timeouts.query')}, and ${DEPLOY} again.`,
+    );
+    return [{ fromRelease: newestRelease, why, advice }];
+  }
+
+  const [setting] = settings.value;
+  if (setting === undefined) return [];
+
+  const why = `BEs have written data with \`${setting}\`, which ${declaredSeries} cannot read`;
+  const advice = anyOf(
+    stayOn(newestRelease),
+    'To roll back, bootstrap a cluster of the older release, and copy the tables.',
+  );
+  return [{ fromRelease: newestRelease, why, advice }];
+}
+
+function whyMachineIsUnseen(view: ClusterView, address: string): string {
+  const answer = view.world.hosts[address];
   return answer === undefined || answer.known ? 'it was not asked' : answer.reason;
 }
 
@@ -223,22 +266,25 @@ interface OtherChange {
  * they would run in a cluster with two releases. But dead nodes may leave, and new ones may join in their place or in a
  * change that has begun, which could not end otherwise.
  */
-function otherPendingChanges(v: ClusterView): OtherChange[] {
-  const declared = [...v.frontends, ...v.backends];
-  const removed = [...v.leavingFrontends, ...v.leavingBackends].filter(node => node.row !== null);
-  const mayJoin = removed.some(isDownOrDead) || hasBegun(v) || v.rows?.backends.length === 0;
-  const added = mayJoin ? [] : declared.filter(node => node.row === null && node.container === null);
-  const leaving = removed.filter(node => !isDownOrDead(node));
-  const turned = v.frontends.filter(frontendRoleDiffers);
-  const moving = [...v.frontends, ...v.backends].filter(
+function otherPendingChanges(view: ClusterView): OtherChange[] {
+  const changes = (kind: OtherChange['kind'], nodes: readonly ClusterNode[]) => nodes.map(node => ({ node, kind }));
+  if (view.rows === null) return changes('removal', view.leavingBackends.filter(isAnswering));
+
+  const declaredNodes = [...view.frontends, ...view.backends];
+  const leavingMembers = [...view.leavingFrontends, ...view.leavingBackends].filter(node => node.row !== null);
+  const mayJoin = leavingMembers.some(isDownOrDead) || hasReleaseChangeBegun(view) || view.rows.backends.length === 0;
+
+  const added = mayJoin ? [] : declaredNodes.filter(node => node.row === null && node.container === null);
+  const removed = leavingMembers.filter(node => !isDownOrDead(node));
+  const changingRole = view.frontends.filter(frontendRoleDiffers);
+  const movingData = declaredNodes.filter(
     node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
-  const changes = (kind: OtherChange['kind'], nodes: readonly ClusterNode[]) => nodes.map(node => ({ node, kind }));
-  if (v.rows === null) return changes('removal', v.leavingBackends.filter(isAnswering));
+
   return [
     ...changes('addition', added),
-    ...changes('removal', leaving),
-    ...changes('role', turned),
-    ...changes('move', moving),
+    ...changes('removal', removed),
+    ...changes('role', changingRole),
+    ...changes('move', movingData),
   ];
 }

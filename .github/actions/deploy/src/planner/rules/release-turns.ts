@@ -26,40 +26,52 @@ export const releaseAt = (node: ClusterNode): string | null => {
  * Whether the node still runs another release than the declared one. False as soon as its container has the declared
  * image, although StarRocks shows the old release until the next heartbeat.
  */
-export function nodeNeedsVersionChange(v: ClusterView, node: ClusterNode): boolean {
-  if (node.container?.image === node.service.image) return false;
+export function nodeNeedsVersionChange(view: ClusterView, node: ClusterNode): boolean {
+  const hasDeclaredImage = node.container?.image === node.service.image;
+  if (hasDeclaredImage) return false;
+
   const release = releaseAt(node);
-  return release !== null && release !== v.desired.version;
+  return release !== null && release !== view.desired.version;
 }
 
-export const nodesOfOtherRelease = <N extends ClusterNode>(v: ClusterView, nodes: readonly N[]): N[] =>
-  nodes.filter(node => nodeNeedsVersionChange(v, node));
+export const nodesOfOtherRelease = <N extends ClusterNode>(view: ClusterView, nodes: readonly N[]): N[] =>
+  nodes.filter(node => nodeNeedsVersionChange(view, node));
 
-export const otherReleasesOf = (v: ClusterView, nodes: readonly ClusterNode[]): string[] =>
-  [...new Set(nodesOfOtherRelease(v, nodes).map(node => releaseAt(node) ?? v.desired.version))].sort(compareReleases);
+/** Returns the releases other than the declared one that these nodes run, the oldest first. */
+export function otherReleasesOf(view: ClusterView, nodes: readonly ClusterNode[]): string[] {
+  const releases = nodesOfOtherRelease(view, nodes).map(node => releaseAt(node) ?? view.desired.version);
+  return [...new Set(releases)].sort(compareReleases);
+}
 
-export const isNewerThanDeclared = (v: ClusterView, release: string | undefined): boolean =>
-  release !== undefined && compareReleases(release, v.desired.version) > 0;
+export const isNewerThanDeclared = (view: ClusterView, release: string | undefined): boolean =>
+  release !== undefined && compareReleases(release, view.desired.version) > 0;
 
 /** The part of the release change that is left to do; null if every node runs the declared release. */
-export const pendingVersionChange = memoize((v: ClusterView): VersionChange | null => {
-  const releases = otherReleasesOf(v, [...v.frontends, ...v.backends]);
-  const [lowest, highest] = [releases[0], releases.at(-1)];
-  if (lowest === undefined || highest === undefined) return null;
+export const pendingVersionChange = memoize((view: ClusterView): VersionChange | null => {
+  const releases = otherReleasesOf(view, [...view.frontends, ...view.backends]);
+  const oldest = releases[0];
+  const newest = releases.at(-1);
+  if (oldest === undefined || newest === undefined) return null;
+
   // BEs that an interrupted upgrade left newer than declared are a downgrade only if no other node is older.
-  const back = isNewerThanDeclared(v, lowest) || isNewerThanDeclared(v, otherReleasesOf(v, v.frontends).at(-1));
-  return back ? { direction: 'downgrade', fromRelease: highest } : { direction: 'upgrade', fromRelease: lowest };
+  const newestOfFrontends = otherReleasesOf(view, view.frontends).at(-1);
+  const isDowngrade = isNewerThanDeclared(view, oldest) || isNewerThanDeclared(view, newestOfFrontends);
+
+  return isDowngrade ? { direction: 'downgrade', fromRelease: newest } : { direction: 'upgrade', fromRelease: oldest };
 });
 
 /** Returns the forbidden outage of the first node that needs the declared release; null if none would cause one. */
-export const outageOfReleaseChange = memoize((v: ClusterView): ForbiddenOutage | null =>
-  pendingVersionChange(v) === null
-    ? null
-    : ([...nodesWhoseRestartCausesOutage(v)].find(([node]) => nodeNeedsVersionChange(v, node))?.[1] ?? null),
-);
+export const outageOfReleaseChange = memoize((view: ClusterView): ForbiddenOutage | null => {
+  if (pendingVersionChange(view) === null) return null;
+
+  for (const [node, outage] of nodesWhoseRestartCausesOutage(view))
+    if (nodeNeedsVersionChange(view, node)) return outage;
+
+  return null;
+});
 
 /** One forbidden outage postpones the whole change, because a cluster must not stay between two releases. */
-export const isReleaseChangePostponed = (v: ClusterView): boolean => outageOfReleaseChange(v) !== null;
+export const isReleaseChangePostponed = (view: ClusterView): boolean => outageOfReleaseChange(view) !== null;
 
 /** During a release change, the turn of a node says whether it may get the declared release now. */
 type Turn =
@@ -76,58 +88,66 @@ type Turn =
    */
   | 'wait';
 
-export const turnOf = (v: ClusterView, node: ClusterNode): Turn => turnsByKey(v).get(node.key) ?? 'declared';
+export const turnOf = (view: ClusterView, node: ClusterNode): Turn => turnsByKey(view).get(node.key) ?? 'declared';
 
-const turnsByKey = memoize((v: ClusterView): ReadonlyMap<string, Turn> => {
-  const change = pendingVersionChange(v);
+const turnsByKey = memoize((view: ClusterView): ReadonlyMap<string, Turn> => {
+  const change = pendingVersionChange(view);
   if (change === null) return new Map();
-  const isDue = dueKinds(v, change);
-  const isSeriesRolledBack = goesBackASeries(v);
-  const decide = (node: FeNode | BeNode): Turn => {
-    const mayChange = isDue[node.service.kind];
+
+  const isKindDue = dueKinds(view, change);
+  const isSeriesRolledBack = goesBackASeries(view);
+
+  const decideTurn = (node: FeNode | BeNode): Turn => {
+    const mayChange = isKindDue[node.service.kind];
     // The FE's machine must first record the setting with which an older FE reads the journal of a newer leader.
     const lacksSetting = isFrontend(node) && isSeriesRolledBack && !readsNewerJournal(node);
+
     if (node.container === null && (!mayChange || lacksSetting)) return 'wait';
-    if (!nodeNeedsVersionChange(v, node)) return 'declared';
+    if (!nodeNeedsVersionChange(view, node)) return 'declared';
     if (!mayChange) return 'keep-old';
-    return isFrontend(node) && rollsBackByRejoining(v, node) ? 'rejoin' : 'change';
+    return isFrontend(node) && rollsBackByRejoining(view, node) ? 'rejoin' : 'change';
   };
-  return new Map([...v.frontends, ...v.backends].map(node => [node.key, decide(node)]));
+
+  return new Map([...view.frontends, ...view.backends].map(node => [node.key, decideTurn(node)]));
 });
 
 /** Tells for FEs and for BEs whether they may get the declared release now. */
-function dueKinds(v: ClusterView, { direction }: VersionChange): Readonly<Record<'fe' | 'be', boolean>> {
-  if (isReleaseChangePostponed(v)) return { fe: false, be: false };
-  if (direction === 'downgrade') return { fe: true, be: nodesOfOtherRelease(v, v.frontends).length === 0 };
+function dueKinds(view: ClusterView, { direction }: VersionChange): Readonly<Record<'fe' | 'be', boolean>> {
+  if (isReleaseChangePostponed(view)) return { fe: false, be: false };
+
+  const haveChanged = (nodes: readonly ClusterNode[]) => nodesOfOtherRelease(view, nodes).length === 0;
+  if (direction === 'downgrade') return { fe: true, be: haveChanged(view.frontends) };
+
   // A BE that leaves could start again with its old release, as long as it is a member.
-  const mayReturn = v.leavingBackends.some(({ row, container }) => row !== null && container !== null);
-  return { fe: !mayReturn && nodesOfOtherRelease(v, v.backends).length === 0, be: true };
+  const oldBackendMayReturn = view.leavingBackends.some(({ row, container }) => row !== null && container !== null);
+  return { fe: !oldBackendMayReturn && haveChanged(view.backends), be: true };
 }
 
 /**
  * Whether this FE, in its turn, rolls back without its metadata, which the declared release may be unable to read. A
  * leader with that release has replayed the whole journal, so the FE can copy the leader's metadata.
  */
-export function rollsBackByRejoining(v: ClusterView, node: FeNode): boolean {
+export function rollsBackByRejoining(view: ClusterView, node: FeNode): boolean {
   const release = releaseAt(node);
-  if (release === null || !nodeNeedsVersionChange(v, node) || !isNewerThanDeclared(v, release)) return false;
-  const leader = v.frontends.find(({ host }) => host.address === v.rows?.leader);
-  const isLeaderOld = leader !== undefined && releaseAt(leader) === v.desired.version;
-  const quorum = quorumOf(v);
-  return (
-    isLeaderOld &&
-    (!quorum.includes(node) || canSpareOneOf(quorum.voters.length)) &&
-    directVersionChangeObstacle('fe', release, v.desired.version) !== null
-  );
+  const needsDowngrade = release !== null && nodeNeedsVersionChange(view, node) && isNewerThanDeclared(view, release);
+  if (!needsDowngrade) return false;
+
+  const leader = view.frontends.find(({ host }) => host.address === view.rows?.leader);
+  const leaderHasDeclaredRelease = leader !== undefined && releaseAt(leader) === view.desired.version;
+  if (!leaderHasDeclaredRelease) return false;
+
+  const quorum = quorumOf(view);
+  const canBeSpared = !quorum.includes(node) || canSpareOneOf(quorum.voters.length);
+  return canBeSpared && directVersionChangeObstacle('fe', release, view.desired.version) !== null;
 }
 
 /**
  * Whether an FE must still be downgraded to an older minor release, while a newer FE may lead. An older FE exits at the
  * first unknown journal entry (EditLog.loadJournal), unless a setting lets it skip the entry (downgrade.md).
  */
-export const goesBackASeries = (v: ClusterView): boolean =>
-  otherReleasesOf(v, v.frontends).some(
-    release => isNewerThanDeclared(v, release) && seriesOf(release) !== seriesOf(v.desired.version),
+export const goesBackASeries = (view: ClusterView): boolean =>
+  otherReleasesOf(view, view.frontends).some(
+    release => isNewerThanDeclared(view, release) && seriesOf(release) !== seriesOf(view.desired.version),
   );
 
 export const readsNewerJournal = (node: FeNode): boolean => node.machine?.fe.state.reads_newer_journal === true;

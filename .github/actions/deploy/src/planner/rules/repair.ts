@@ -63,139 +63,162 @@ import { hasWrongData } from './wrong-data.ts';
  * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by
  * address, so they would register that node twice, or drop it.
  */
-export function refuseNodesRegisteredByHostNameRule(v: ClusterView): PlannerDecision | null {
-  const { request } = v;
-  const problems = membersRegisteredByHostName(v)
-    .filter(({ row, candidateNodes, mustBeDropped }) =>
-      request.intent === 'drop'
-        ? !mustBeDropped && requestIncludesHost(request, row.host)
-        : candidateNodes.some(node => node.isSelectedForRun),
-    )
-    .map(one => planProblem('E_RENAMED', machineAddressOfMember(one), one.message, one));
-  return refuseIfAnyProblems(problems);
+export function refuseNodesRegisteredByHostNameRule(view: ClusterView): PlannerDecision | null {
+  const { request } = view;
+  const affectedMembers = membersRegisteredByHostName(view).filter(({ row, candidateNodes, mustBeDropped }) =>
+    request.intent === 'drop'
+      ? !mustBeDropped && requestIncludesHost(request, row.host)
+      : candidateNodes.some(node => node.isSelectedForRun),
+  );
+
+  return refuseIfAnyProblems(
+    affectedMembers.map(member => planProblem('E_RENAMED', machineAddressOfMember(member), member.message, member)),
+  );
 }
 
 /** Registers BEs that run but are missing from SHOW BACKENDS. */
-export function registerBackendsRule(v: ClusterView): PlannerDecision | null {
-  const lost = v.backends.filter(node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node));
+export function registerBackendsRule(view: ClusterView): PlannerDecision | null {
+  const unregistered = view.backends.filter(
+    node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node),
+  );
+
   return runStepsDecisionOrNull(
     'register BEs',
-    lost.map(node => nodeStep(node, 'register', 'it runs and is not registered', [addBackendOperation(node)])),
+    unregistered.map(node => nodeStep(node, 'register', 'it runs and is not registered', [addBackendOperation(node)])),
   );
 }
 
-export const startContainerStep = (v: ClusterView, node: ClusterNode): Step =>
-  nodeStep(
-    node,
-    'start',
-    isReplacedAtStart(v, node)
-      ? (whyAdoptedContainerMustGo(node) ?? describeContainer(node, 'adopted container'))
-      : describeContainer(node),
-    startAgainOperations(v, node),
-  );
+export function startContainerStep(view: ClusterView, node: ClusterNode): Step {
+  const reason = isReplacedAtStart(view, node)
+    ? (whyAdoptedContainerMustGo(node) ?? describeContainer(node, 'adopted container'))
+    : describeContainer(node);
+
+  return nodeStep(node, 'start', reason, startAgainOperations(view, node));
+}
 
 /** A container that crashes is started once. */
-const needsStart =
-  (v: ClusterView) =>
-  (node: ClusterNode): boolean =>
-    !(isContainerRestarting(node) && node.key in v.progress.started_nodes) &&
-    isSelectedAndReachable(node) &&
-    node.container !== null &&
-    (!isContainerRunning(node) || isAdoptedContainerGoing(v, node)) &&
-    isDown(node);
+function needsStart(view: ClusterView, node: ClusterNode): boolean {
+  const crashesAfterOurStart = isContainerRestarting(node) && node.key in view.progress.started_nodes;
+  if (crashesAfterOurStart) return false;
+  if (!isSelectedAndReachable(node) || node.container === null) return false;
+
+  const startCanHelp = !isContainerRunning(node) || isAdoptedContainerGoing(view, node);
+  return startCanHelp && isDown(node);
+}
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */
-export const startExistingFeContainersRule = (v: ClusterView): PlannerDecision | null =>
-  runStepsDecisionOrNull(
+export function startExistingFeContainersRule(view: ClusterView): PlannerDecision | null {
+  const frontends = view.frontends.filter(node => needsStart(view, node) && !wouldJoin(view, node));
+
+  return runStepsDecisionOrNull(
     'start FEs',
-    v.frontends.filter(node => needsStart(v)(node) && !wouldJoin(v, node)).map(node => startContainerStep(v, node)),
+    frontends.map(node => startContainerStep(view, node)),
   );
+}
 
 /** An empty FE without a row registers itself. Only a deploy lets such FEs join one at a time. */
-const wouldJoin = (v: ClusterView, node: FeNode): boolean =>
-  v.rows !== null && node.row === null && isFrontendWithoutMetadata(node);
+const wouldJoin = (view: ClusterView, node: FeNode): boolean =>
+  view.rows !== null && node.row === null && isFrontendWithoutMetadata(node);
 
 /** A BE that is to leave starts too while it has tablets, because it may have their only replica. */
-export function startExistingBeContainersRule(v: ClusterView): PlannerDecision | null {
-  const leaving = v.leavingBackends.filter(
-    node => (node.row?.tablet_num ?? 0) > 0 && node.state.data !== 'foreign' && !hasWrongData(v, node),
+export function startExistingBeContainersRule(view: ClusterView): PlannerDecision | null {
+  const leavingWithTablets = view.leavingBackends.filter(
+    node => (node.row?.tablet_num ?? 0) > 0 && node.state.data !== 'foreign' && !hasWrongData(view, node),
   );
+  const backends = [...view.backends, ...leavingWithTablets].filter(node => needsStart(view, node));
+
   return runStepsDecisionOrNull(
     'start BEs',
-    [...v.backends, ...leaving].filter(needsStart(v)).map(node => startContainerStep(v, node)),
+    backends.map(node => startContainerStep(view, node)),
   );
 }
 
-const isStarted = (node: ClusterNode): boolean => isSelectedAndReachable(node) && isRunningOrRestarting(node);
+const isSelectedAndRunning = (node: ClusterNode): boolean =>
+  isSelectedAndReachable(node) && isRunningOrRestarting(node);
 
 /** Returns the stops that a person has asked for, whether or not they are safe. Only reports may use them. */
-export const requestedStops = (v: ClusterView): Step[] =>
-  [...v.backends, ...v.frontends].filter(isStarted).map(node => stopStep(v, node, REQUESTED_REASON));
+export const requestedStops = (view: ClusterView): Step[] =>
+  [...view.backends, ...view.frontends]
+    .filter(isSelectedAndRunning)
+    .map(node => stopStep(view, node, REQUESTED_REASON));
 
 /** Stops the chosen nodes: BEs first, then observers and followers, and the leader as late as it has a majority. */
-export function stopSelectedNodesRule(v: ClusterView): PlannerDecision | null {
-  const whole = v.request.hosts === null && v.request.service === null;
-  const backends = v.backends.filter(isStarted);
-  const frontends = v.frontends.filter(isStarted);
-  if (whole) return stopAll(v, backends, frontends);
-  const useless = [...backends, ...frontends].filter(node => hasWrongData(v, node));
-  const steps = useless.map(node => stopStep(v, node, REQUESTED_REASON));
+export function stopSelectedNodesRule(view: ClusterView): PlannerDecision | null {
+  const backends = view.backends.filter(isSelectedAndRunning);
+  const frontends = view.frontends.filter(isSelectedAndRunning);
+
+  const isWholeCluster = view.request.hosts === null && view.request.service === null;
+  if (isWholeCluster) return stopWholeCluster(view, backends, frontends);
+
+  const nodesWithWrongData = [...backends, ...frontends].filter(node => hasWrongData(view, node));
+  const ungatedStops = nodesWithWrongData.map(node => stopStep(view, node, REQUESTED_REASON));
   return (
-    runStepsDecisionOrNull('stop nodes with wrong data', steps) ??
-    stopBackends(v, backends) ??
-    stopFrontend(v, frontends)
+    runStepsDecisionOrNull('stop nodes with wrong data', ungatedStops) ??
+    stopNextBackends(view, backends) ??
+    stopNextFrontend(view, frontends)
   );
 }
 
-const stopStep = (v: ClusterView, node: FeNode | BeNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
-  nodeStep(node, 'stop', withWarning(v, node, reason), [stopOperation(node)], gates);
+const stopStep = (view: ClusterView, node: FeNode | BeNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
+  nodeStep(node, 'stop', withStartWarning(view, node, reason), [stopOperation(node)], gates);
 
 /**
  * Adds to the reason of a stop that the node could not start again. That refuses nothing: `stop` promises no start, and
  * a person may need it to repair the very disk, or before the power goes off.
  */
-function withWarning(v: ClusterView, node: FeNode | BeNode, reason: string): string {
-  const why = whyNodeCouldNotStartAgain(v, node);
-  return why === null ? reason : `${reason}, although it could not start again. ${why.message.replace(/\.$/, '')}`;
+function withStartWarning(view: ClusterView, node: FeNode | BeNode, reason: string): string {
+  const obstacle = whyNodeCouldNotStartAgain(view, node);
+  if (obstacle === null) return reason;
+
+  return `${reason}, although it could not start again. ${obstacle.message.replace(/\.$/, '')}`;
 }
 
 /** Stops the whole cluster. All BEs stop first and together, so that none accepts writes that the others miss. */
-function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonly FeNode[]): PlannerDecision | null {
-  const reason = 'the whole cluster is stopped';
-  const stop = (title: string, nodes: readonly (FeNode | BeNode)[]) =>
-    runStepsDecisionOrNull(
-      title,
-      nodes.map(node => stopStep(v, node, reason)),
-    );
-  const leader = runningLeader(v);
-  if (leader === null) return stop(`stop the ${backendsNounOf(backends)}`, backends) ?? stop('stop the FEs', frontends);
-  const needed = followersThatLeaderNeeds(v, leader, frontends);
-  const spare = frontends.filter(node => node !== leader && !needed.includes(node));
-  const last = [...frontends.filter(node => node === leader), ...needed].map(node => stopStep(v, node, reason));
+function stopWholeCluster(
+  view: ClusterView,
+  backends: readonly BeNode[],
+  frontends: readonly FeNode[],
+): PlannerDecision | null {
+  const stopSteps = (nodes: readonly (FeNode | BeNode)[]) =>
+    nodes.map(node => stopStep(view, node, 'the whole cluster is stopped'));
+  const stopAllBackends = () => runStepsDecisionOrNull(`stop the ${backendsNounOf(backends)}`, stopSteps(backends));
+
+  const leader = runningLeader(view);
+  if (leader === null) return stopAllBackends() ?? runStepsDecisionOrNull('stop the FEs', stopSteps(frontends));
+
+  const neededFollowers = followersThatLeaderNeeds(view, leader, frontends);
+  const postponement = neededFollowers.length > 0 ? postponeIfLeaderCannotStop(view, leader) : null;
+  if (postponement !== null) return postponement;
+
+  const spareFrontends = frontends.filter(node => node !== leader && !neededFollowers.includes(node));
+  const leaderAndQuorum = [...frontends.filter(node => node === leader), ...neededFollowers];
   return (
-    (needed.length > 0 ? postponeIfLeaderCannotStop(v, leader) : null) ??
-    stop(`stop the ${backendsNounOf(backends)}`, backends) ??
-    stop('stop the FEs that the leader can spare', spare) ??
-    runStepsDecisionOrNull('stop the leader, and then its quorum', inOrder(last))
+    stopAllBackends() ??
+    runStepsDecisionOrNull('stop the FEs that the leader can spare', stopSteps(spareFrontends)) ??
+    runStepsDecisionOrNull('stop the leader, and then its quorum', inOrder(stopSteps(leaderAndQuorum)))
   );
 }
 
 /** Returns as many of these FEs as keep the leader's majority. Without the leader, they are too few to elect another. */
-function followersThatLeaderNeeds(v: ClusterView, leader: FeNode, frontends: readonly FeNode[]): FeNode[] {
-  const quorum = quorumOf(v);
+function followersThatLeaderNeeds(view: ClusterView, leader: FeNode, frontends: readonly FeNode[]): FeNode[] {
+  const quorum = quorumOf(view);
   const followers = frontends.filter(node => node !== leader && quorum.includes(node));
-  const fit = followers.filter(node => quorum.votersWith('fit').some(voter => voter.node === node));
-  const staying = quorum.without(leader, ...frontends).votersWith('possible');
-  const missing = Math.max(0, quorum.needed - 1 - staying.length);
+  const fitFollowers = followers.filter(node => quorum.votersWith('fit').some(voter => voter.node === node));
+
+  const stayingVoters = quorum.without(leader, ...frontends).votersWith('possible');
+  const missingVotes = Math.max(0, quorum.needed - 1 - stayingVoters.length);
+
   // A follower that is not known to be up may still vote.
-  return fit.length >= missing ? fit.slice(0, missing) : followers;
+  return fitFollowers.length >= missingVotes ? fitFollowers.slice(0, missingVotes) : followers;
 }
 
 /** Stops the chosen BEs, one at a time unless `max_unavailable` is set. They stay down until somebody starts them. */
-function stopBackends(v: ClusterView, backends: readonly BeNode[]): PlannerDecision | null {
+function stopNextBackends(view: ClusterView, backends: readonly BeNode[]): PlannerDecision | null {
   const [first] = backends;
   if (first === undefined) return null;
-  if (!isDown(first) && !isComputeNode(first) && describeOutageOfRestart(v, first) !== null) {
+
+  const causesOutage = !isDown(first) && !isComputeNode(first) && describeOutageOfRestart(view, first) !== null;
+  if (causesOutage) {
     return refuseWithNodeProblem(
       first,
       'E_OUTAGE',
@@ -203,76 +226,82 @@ function stopBackends(v: ClusterView, backends: readonly BeNode[]): PlannerDecis
       way`To stop the whole cluster instead, run ${command('stop')} without choosing hosts.`,
     );
   }
-  const together = v.desired.max_unavailable === undefined ? [first] : widestBackendWave(v, first, backends);
-  const gate = gateToStopBackends(together);
-  const reason = whyGateFails(gate, v);
-  if (reason !== null)
-    return awaitReplicasBeforeStop(v, gate, 'stopped') ?? waitOrPostpone(v, first, reason, 'be_ready', 'stopped');
-  const steps = together.map(node => stopStep(v, node, REQUESTED_REASON, [gate]));
-  return (
-    refuseStopOfTooMany(v, backends) ??
-    runStepsDecisionOrNull(
-      together.length === 1 ? `stop a ${nodeNounOf(steps[0]?.service ?? null)}` : `stop ${backendsNounOf(steps)}`,
-      steps,
-    )
-  );
+
+  const waveNodes = view.desired.max_unavailable === undefined ? [first] : widestBackendWave(view, first, backends);
+  const gate = gateToStopBackends(waveNodes);
+  const gateFailure = whyGateFails(gate, view);
+  if (gateFailure !== null)
+    return (
+      awaitReplicasBeforeStop(view, gate, 'stopped') ?? waitOrPostpone(view, first, gateFailure, 'be_ready', 'stopped')
+    );
+
+  const steps = waveNodes.map(node => stopStep(view, node, REQUESTED_REASON, [gate]));
+  const title =
+    waveNodes.length === 1 ? `stop a ${nodeNounOf(steps[0]?.service ?? null)}` : `stop ${backendsNounOf(steps)}`;
+  return refuseStopOfTooMany(view, backends) ?? runStepsDecisionOrNull(title, steps);
 }
 
 /** Refuses before the first stop if the chosen BEs cannot all be down, however healthy the cluster is. */
-function refuseStopOfTooMany(v: ClusterView, chosen: readonly BeNode[]): PlannerDecision | null {
-  const nodes = chosen.filter(node => node.row !== null && !holdsNoTablets(node) && !isDown(node));
-  const [first, second] = nodes;
-  const obstacle = findStopObstacle(v, gateToStopBackends(nodes));
-  if (first === undefined || second === undefined || obstacle === null) return null;
-  const fewer = (hint: string) => singleWay({ run: 'stop', ...placeOfNode(first) }, hint);
+function refuseStopOfTooMany(view: ClusterView, chosen: readonly BeNode[]): PlannerDecision | null {
+  const backends = chosen.filter(node => node.row !== null && !holdsNoTablets(node) && !isDown(node));
+  const [first] = backends;
+  const gate = gateToStopBackends(backends);
+  const obstacle = findStopObstacle(view, gate);
+  if (first === undefined || backends.length === 1 || obstacle === null) return null;
+
+  const stopFewer = (hint: string) => singleWay({ run: 'stop', ...placeOfNode(first) }, hint);
   const refuse = (advice: Advice) =>
     refuseWithNodeProblem(first, 'E_GATE', `These BEs cannot all be stopped: ${obstacle.reason}.`, advice);
-  if (obstacle.kind === 'placement') return refuse(anyOf(fewer('Stop fewer BEs.'), ...unspreadTableAdvice(v)));
-  if (nodes.some(node => node.host.location !== first.host.location))
-    return nodes.length > maxBackendsDown(v.desired.default_replication_num)
-      ? refuse(fewer('Stop only BEs of one location.'))
-      : null;
-  return nodes.length > maxBackendsUnavailable(v.desired)
-    ? refuse(
-        anyOf(
-          fewer('Stop fewer BEs,'),
-          way`or set ${yamlLine('max_unavailable', nodes.length)} in cluster.yaml and compile. The run then checks where the replicas are.`,
-        ),
-      )
-    : awaitReplicasBeforeStop(v, gateToStopBackends(nodes), 'stopped');
+
+  if (obstacle.kind === 'placement') return refuse(anyOf(stopFewer('Stop fewer BEs.'), ...unspreadTableAdvice(view)));
+
+  const spansLocations = backends.some(node => node.host.location !== first.host.location);
+  if (spansLocations) {
+    const areTooMany = backends.length > maxBackendsDown(view.desired.default_replication_num);
+    return areTooMany ? refuse(stopFewer('Stop only BEs of one location.')) : null;
+  }
+
+  if (backends.length > maxBackendsUnavailable(view.desired)) {
+    const raiseLimit = way`or set ${yamlLine('max_unavailable', backends.length)} in cluster.yaml and compile. The run then checks where the replicas are.`;
+    return refuse(anyOf(stopFewer('Stop fewer BEs,'), raiseLimit));
+  }
+
+  return awaitReplicasBeforeStop(view, gate, 'stopped');
 }
 
-function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDecision | null {
-  const [first] = frontends.toSorted((a, b) => frontendStopOrder(v, a) - frontendStopOrder(v, b));
-  if (first === undefined) return null;
-  return stopFrontendIfQuorumHolds(v, first, {
+function stopNextFrontend(view: ClusterView, frontends: readonly FeNode[]): PlannerDecision | null {
+  const [frontend] = frontends.toSorted((a, b) => frontendStopOrder(view, a) - frontendStopOrder(view, b));
+  if (frontend === undefined) return null;
+
+  return stopFrontendIfQuorumHolds(view, frontend, {
     waveTitle: 'stop an FE',
-    reason: withWarning(v, first, REQUESTED_REASON),
+    reason: withStartWarning(view, frontend, REQUESTED_REASON),
     actionParticiple: 'stopped',
   });
 }
 
 /** Drops members that cluster.yaml does not name, FEs one at a time. Drops none if any of them is unsafe to drop. */
-export function dropUndeclaredMembersRule(v: ClusterView): PlannerDecision | null {
-  const { rows } = v;
+export function dropUndeclaredMembersRule(view: ClusterView): PlannerDecision | null {
+  const { rows, request } = view;
   if (rows === null) return null;
-  const declared = new Set([...v.frontends, ...v.backends].map(node => node.row));
-  const { request } = v;
-  const chosen = (row: FrontendRow | BackendRow) => requestIncludesHost(request, row.host) && !declared.has(row);
-  const frontends = requestIncludesService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
-  const backends = request.service === 'starrocks-fe' ? [] : rows.backends.filter(chosen);
+
+  const declaredRows = new Set([...view.frontends, ...view.backends].map(node => node.row));
+  const isToDrop = (row: FrontendRow | BackendRow) => requestIncludesHost(request, row.host) && !declaredRows.has(row);
+  const frontendRows = requestIncludesService(request, 'starrocks-fe') ? rows.frontends.filter(isToDrop) : [];
+  const backendRows = request.service === 'starrocks-fe' ? [] : rows.backends.filter(isToDrop);
+
   const problems = [
-    ...stillDeclared(v, [...rows.frontends, ...rows.backends].filter(chosen)),
-    ...frontends.flatMap(row => frontendDropProblems(v, row)),
-    ...backends.flatMap(row => backendDropProblems(v, row)),
+    ...declaredHostProblems(view, [...rows.frontends, ...rows.backends].filter(isToDrop)),
+    ...frontendRows.flatMap(row => frontendDropProblems(view, row)),
+    ...backendRows.flatMap(row => backendDropProblems(view, row)),
   ];
   if (problems.length > 0) return { kind: 'blocked', problems };
-  const [first] = frontends;
-  if (first !== undefined) return runStepsDecisionOrNull('drop an FE', [dropFrontend(first)]);
-  return runStepsDecisionOrNull(
-    backends.every(row => row.is_compute_node) ? 'drop compute nodes' : 'drop BEs',
-    backends.map(dropBackend),
-  );
+
+  const [frontendRow] = frontendRows;
+  if (frontendRow !== undefined) return runStepsDecisionOrNull('drop an FE', [dropFrontendStep(frontendRow)]);
+
+  const title = backendRows.every(row => row.is_compute_node) ? 'drop compute nodes' : 'drop BEs';
+  return runStepsDecisionOrNull(title, backendRows.map(dropBackendStep));
 }
 
 const dropStep = (host: string, service: ServiceName, statement: SqlStatement): Step => ({
@@ -280,10 +309,10 @@ const dropStep = (host: string, service: ServiceName, statement: SqlStatement): 
   service,
 });
 
-const dropFrontend = ({ host, edit_log_port: port, role }: FrontendRow): Step =>
+const dropFrontendStep = ({ host, edit_log_port: port, role }: FrontendRow): Step =>
   dropStep(host, 'starrocks-fe', { kind: role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', host, port });
 
-const dropBackend = ({ host, heartbeat_port: port, is_compute_node }: BackendRow): Step =>
+const dropBackendStep = ({ host, heartbeat_port: port, is_compute_node }: BackendRow): Step =>
   is_compute_node === true
     ? dropStep(host, 'starrocks-cn', { kind: 'dropComputeNode', host, port })
     : dropStep(host, 'starrocks-be', { kind: 'dropBackend', host, port });
@@ -291,95 +320,91 @@ const dropBackend = ({ host, heartbeat_port: port, is_compute_node }: BackendRow
 /**
  * Refuses `drop` for selected hosts that are still in cluster.yaml. Their nodes must be removed with a deploy instead.
  */
-const stillDeclared = (v: ClusterView, undeclared: readonly (FrontendRow | BackendRow)[]): Refusal[] =>
-  v.desired.hosts
-    .filter(({ address }) => v.request.hosts?.has(address) === true)
-    .filter(({ address }) =>
-      [...v.frontends, ...v.backends].some(node => node.host.address === address && node.row !== null),
-    )
-    .filter(({ address }) => undeclared.every(row => row.host !== address))
-    .map(({ address }) =>
-      planProblem(
-        'E_DECLARED',
-        address,
-        `${address} is in cluster.yaml, so it is not dropped.`,
-        singleWay({ edit: 'remove-host' }, 'Remove it from cluster.yaml first.'),
-      ),
-    );
+function declaredHostProblems(view: ClusterView, undeclaredRows: readonly (FrontendRow | BackendRow)[]): Refusal[] {
+  const isNamedByRequest = (address: string) => view.request.hosts?.has(address) === true;
+  const hasDeclaredMember = (address: string) =>
+    [...view.frontends, ...view.backends].some(node => node.host.address === address && node.row !== null);
+  const hasRowToDrop = (address: string) => undeclaredRows.some(row => row.host === address);
+
+  const declaredHosts = view.desired.hosts.filter(
+    ({ address }) => isNamedByRequest(address) && hasDeclaredMember(address) && !hasRowToDrop(address),
+  );
+
+  return declaredHosts.map(({ address }) =>
+    planProblem(
+      'E_DECLARED',
+      address,
+      `${address} is in cluster.yaml, so it is not dropped.`,
+      singleWay({ edit: 'remove-host' }, 'Remove it from cluster.yaml first.'),
+    ),
+  );
+}
 
 const STOP_PROCESS = byHand('stop-container', 'stop its process');
 const DROP_AGAIN = worded({ run: 'again' }, 'run drop again');
 
-function frontendDropProblems(v: ClusterView, row: FrontendRow): Refusal[] {
-  const at = memberEndpoint(row);
-  if (row.host === v.rows?.leader) {
-    return [
-      planProblem(
-        'E_LEADER',
-        row.host,
-        `The FE ${at} is the leader, so it cannot be dropped.`,
-        way`${STOP_PROCESS}, so that another FE is elected, and ${DROP_AGAIN}.`,
-      ),
-    ];
+function frontendDropProblems(view: ClusterView, row: FrontendRow): Refusal[] {
+  const endpoint = memberEndpoint(row);
+
+  if (row.host === view.rows?.leader) {
+    const message = `The FE ${endpoint} is the leader, so it cannot be dropped.`;
+    const advice = way`${STOP_PROCESS}, so that another FE is elected, and ${DROP_AGAIN}.`;
+    return [planProblem('E_LEADER', row.host, message, advice)];
   }
+
   if (isShownAlive(row)) {
-    return [
-      planProblem(
-        'E_STILL_RUNS',
-        row.host,
-        `The FE ${at} still runs. If it is dropped now, it keeps answering from old metadata.`,
-        way`${STOP_PROCESS} on that machine, and ${DROP_AGAIN}.`,
-      ),
-    ];
+    const message = `The FE ${endpoint} still runs. If it is dropped now, it keeps answering from old metadata.`;
+    const advice = way`${STOP_PROCESS} on that machine, and ${DROP_AGAIN}.`;
+    return [planProblem('E_STILL_RUNS', row.host, message, advice)];
   }
-  const reason = whyNoQuorumCanDrop(v, row);
-  if (reason === null) return [];
-  const advice = adviceForUnhealthyMember(v, v.frontends) ?? DIAGNOSE;
-  return [planProblem('E_QUORUM', row.host, `The FE ${at} cannot be dropped: ${reason}.`, advice)];
+
+  const quorumObstacle = whyNoQuorumCanDrop(view, row);
+  if (quorumObstacle === null) return [];
+
+  const advice = adviceForUnhealthyMember(view, view.frontends) ?? DIAGNOSE;
+  return [planProblem('E_QUORUM', row.host, `The FE ${endpoint} cannot be dropped: ${quorumObstacle}.`, advice)];
 }
 
-function backendDropProblems(v: ClusterView, row: BackendRow): Refusal[] {
+function backendDropProblems(view: ClusterView, row: BackendRow): Refusal[] {
   if (row.is_compute_node === true) return [];
-  const at = memberEndpoint(row);
-  const drain = byHand('other', `drain it with ALTER SYSTEM DECOMMISSION BACKEND "${at}"`);
+  const endpoint = memberEndpoint(row);
+
   // Refuse while the BE has any tablet. StarRocks itself protects only tablets with a single replica.
   if (row.tablet_num > 0) {
-    const isLeaving = v.leavingBackends.some(node => node.row === row);
-    const draining = row.system_decommissioned
-      ? explainDrain(v, row, isLeaving ? phrase`${DEPLOY} again` : DROP_AGAIN)
-      : null;
-    return [
-      planProblem(
-        'E_TABLETS',
-        row.host,
-        `The BE ${at} still holds ${row.tablet_num} tablets, so it cannot be dropped.`,
-        draining ??
-          (isLeaving
-            ? way`A ${DEPLOY} drains it (DECOMMISSION) and drops it when none is left.`
-            : way`${drain}, and ${DROP_AGAIN} when none is left.`),
-      ),
-    ];
+    const message = `The BE ${endpoint} still holds ${row.tablet_num} tablets, so it cannot be dropped.`;
+    return [planProblem('E_TABLETS', row.host, message, adviceToDrain(view, row))];
   }
+
   if (isShownAlive(row) && !row.system_decommissioned) {
-    return [
-      planProblem(
-        'E_STILL_RUNS',
-        row.host,
-        `The BE ${at} still runs and can receive tablets at any moment.`,
-        anyOf(way`${STOP_PROCESS},`, way`or ${drain}, and ${DROP_AGAIN}.`),
-      ),
-    ];
+    const message = `The BE ${endpoint} still runs and can receive tablets at any moment.`;
+    const advice = anyOf(way`${STOP_PROCESS},`, way`or ${drainByHand(row)}, and ${DROP_AGAIN}.`);
+    return [planProblem('E_STILL_RUNS', row.host, message, advice)];
   }
-  const left = (v.rows?.backends ?? []).filter(
-    one => one !== row && isShownAlive(one) && one.is_compute_node !== true,
-  ).length;
-  if (left >= v.desired.default_replication_num) return [];
-  return [
-    planProblem(
-      'E_REPLICAS',
-      row.host,
-      `Without ${at}, ${left} BEs are alive, but each tablet needs ${v.desired.default_replication_num} replicas.`,
-      adviceForUnhealthyMember(v, v.backends) ?? singleWay({ edit: 'add-host' }, 'Add more BEs first.'),
-    ),
-  ];
+
+  const replicaCount = view.desired.default_replication_num;
+  const otherLiveBackends = (view.rows?.backends ?? []).filter(
+    other => other !== row && isShownAlive(other) && other.is_compute_node !== true,
+  );
+  if (otherLiveBackends.length >= replicaCount) return [];
+
+  const message = `Without ${endpoint}, ${otherLiveBackends.length} BEs are alive, but each tablet needs ${replicaCount} replicas.`;
+  const advice =
+    adviceForUnhealthyMember(view, view.backends) ?? singleWay({ edit: 'add-host' }, 'Add more BEs first.');
+  return [planProblem('E_REPLICAS', row.host, message, advice)];
 }
+
+/** A deploy drains a BE that was taken out of cluster.yaml. Any other BE needs a person. */
+function adviceToDrain(view: ClusterView, row: BackendRow): Advice {
+  const isLeaving = view.leavingBackends.some(node => node.row === row);
+
+  const afterDrain = isLeaving ? phrase`${DEPLOY} again` : DROP_AGAIN;
+  const adviceForRunningDrain = row.system_decommissioned ? explainDrain(view, row, afterDrain) : null;
+  if (adviceForRunningDrain !== null) return adviceForRunningDrain;
+
+  return isLeaving
+    ? way`A ${DEPLOY} drains it (DECOMMISSION) and drops it when none is left.`
+    : way`${drainByHand(row)}, and ${DROP_AGAIN} when none is left.`;
+}
+
+const drainByHand = (row: BackendRow) =>
+  byHand('other', `drain it with ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"`);

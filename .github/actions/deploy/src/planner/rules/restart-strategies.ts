@@ -27,57 +27,62 @@ import {
 export type RestartStrategy = (node: ClusterNode) => Pick<Step, 'action' | 'reason' | 'operations'>;
 
 export const restartWithNewContainerDefinition =
-  (v: ClusterView): RestartStrategy =>
+  (view: ClusterView): RestartStrategy =>
   node => {
     const moves = pendingDataMoves(node.service, node.machine);
-    const about =
-      moves.length === 0
-        ? ({ action: 'restart', reason: describeNodeChange(v, node) } as const)
-        : ({ action: 'move', reason: describeDataMoves(moves) } as const);
-    return { ...about, operations: moveDataAndComposeUpOperations(node) };
+    const operations = moveDataAndComposeUpOperations(node);
+
+    if (moves.length > 0) return { action: 'move', reason: describeDataMoves(moves), operations };
+    return { action: 'restart', reason: describeNodeChange(view, node), operations };
   };
 
 /** Starts the node anew with the definition that it has. That ends the life of an adopted container. */
-export const startAgainOperations = (v: ClusterView, node: ClusterNode): Operation[] =>
-  isReplacedAtStart(v, node)
+export const startAgainOperations = (view: ClusterView, node: ClusterNode): Operation[] =>
+  isReplacedAtStart(view, node)
     ? [uploadFilesOperation(node.host), pullImageOperation(node.host, node.service.image), composeUpOperation(node)]
     : [restartOperation(node)];
 
 export const restartWithSameDefinition =
-  (v: ClusterView): RestartStrategy =>
+  (view: ClusterView): RestartStrategy =>
   node =>
-    restartWithoutHandEdits(v, node) ?? {
+    restartWithoutHandEdits(view, node) ?? {
       action: 'restart',
-      reason: isReplacedAtStart(v, node) ? 'to replace its adopted container' : REQUESTED_REASON,
-      operations: startAgainOperations(v, node),
+      reason: isReplacedAtStart(view, node) ? 'to replace its adopted container' : REQUESTED_REASON,
+      operations: startAgainOperations(view, node),
     };
 
 /** Returns null if the node runs with no hand edit, or if the declared files are not those of its container. */
-function restartWithoutHandEdits(v: ClusterView, node: ClusterNode): ReturnType<RestartStrategy> | null {
-  const names = handEditsOfNode(v.world, node.key).map(({ name }) => name);
-  if (names.length === 0 || !isContainerUpToDate(node)) return null;
+function restartWithoutHandEdits(view: ClusterView, node: ClusterNode): ReturnType<RestartStrategy> | null {
+  const editedSettings = handEditsOfNode(view.world, node.key).map(({ name }) => name);
+  if (editedSettings.length === 0 || !isContainerUpToDate(node)) return null;
+
   const { host } = node;
-  const only_paths = staleFilesOf(node);
-  const refresh: Operation = { kind: 'refresh', host: host.address, digest: host.digest, only_paths };
+  const stalePaths = staleFilesOf(node);
+  const refresh: Operation = { kind: 'refresh', host: host.address, digest: host.digest, only_paths: stalePaths };
+  const restoreFiles = stalePaths.length === 0 ? [] : [uploadFilesOperation(host), refresh];
+
   return {
     action: 'restart',
-    reason: `to undo the hand edit of ${abbreviateList(names, 3)}`,
-    operations: [...(only_paths.length === 0 ? [] : [uploadFilesOperation(host), refresh]), restartOperation(node)],
+    reason: `to undo the hand edit of ${abbreviateList(editedSettings, 3)}`,
+    operations: [...restoreFiles, restartOperation(node)],
   };
 }
 
 export const restartStep = (
   node: ClusterNode,
-  roll: RestartStrategy,
+  strategy: RestartStrategy,
   gates: readonly SafetyGate[],
   outage: string | null,
 ): Step => {
-  const { action, reason, operations } = roll(node);
+  const { action, reason, operations } = strategy(node);
   return { ...nodeStep(node, action, reason, operations, gates), outage };
 };
 
 /** FEs stop in the order of this number: observers, followers that do not count anyway, the others, and the leader. */
-export function frontendStopOrder(v: ClusterView, node: FeNode): number {
+export function frontendStopOrder(view: ClusterView, node: FeNode): number {
   if (node.row?.role === 'OBSERVER') return 0;
-  return node.host.address === v.rows?.leader ? 3 : whyNodeDoesNotCount(v, node) === null ? 2 : 1;
+  if (node.host.address === view.rows?.leader) return 3;
+
+  const countsForQuorum = whyNodeDoesNotCount(view, node) === null;
+  return countsForQuorum ? 2 : 1;
 }

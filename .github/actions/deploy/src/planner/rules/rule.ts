@@ -5,7 +5,7 @@ import { planProblem, type Refusal } from '../world/refusal.ts';
 import type { PlannerDecision, PostponedChange, Step } from '../world/step.ts';
 
 /** A planner rule: returns what to do next in the cluster, or null to let the next rule decide. */
-export type Rule = (v: ClusterView) => PlannerDecision | null;
+export type Rule = (view: ClusterView) => PlannerDecision | null;
 
 export const runStepsDecisionOrNull = (title: string, steps: readonly Step[]): PlannerDecision | null =>
   steps.length > 0 ? { kind: 'wave', title, steps } : null;
@@ -40,14 +40,21 @@ export const postponeChanges = (problems: readonly PostponedChange[]): PlannerDe
  * Tries the rules in order, and returns the first decision that does not postpone. If there is none, returns all
  * postponed changes as one decision, or null if no rule has decided anything.
  */
-export function firstDecisionOfRules(rules: readonly Rule[], v: ClusterView): PlannerDecision | null {
+export function firstDecisionOfRules(rules: readonly Rule[], view: ClusterView): PlannerDecision | null {
   const postponed: PostponedChange[] = [];
+
   for (const rule of rules) {
-    const answer = rule(v);
-    if (answer === null) continue;
-    if (answer.kind === 'blocked' && answer.optional === true) postponed.push(...answer.problems);
+    const decision = rule(view);
+    if (decision === null) continue;
+
+    if (decision.kind === 'blocked' && decision.optional === true) {
+      postponed.push(...decision.problems);
+      continue;
+    }
+
     // A wait carries the changes postponed so far, because the run may end there and must report them.
-    else return answer.kind === 'wait' && postponed.length > 0 ? { ...answer, postponed } : answer;
+    return decision.kind === 'wait' && postponed.length > 0 ? { ...decision, postponed } : decision;
   }
+
   return postponed.length === 0 ? null : postponeChanges(postponed);
 }

@@ -52,11 +52,11 @@ export const composeUpOperation = (node: ServiceOnHost): Operation => ({
  */
 export function moveDataAndComposeUpOperations(node: ClusterNode): readonly Operation[] {
   const folders = pendingDataMoves(node.service, node.machine);
+  if (folders.length === 0) return [composeUpOperation(node)];
+
   const { host, service } = observedContainerRef(node);
-  const expects = node.container?.digest ?? null;
-  return folders.length === 0
-    ? [composeUpOperation(node)]
-    : [{ kind: 'moveData', host, service, expected_digest: expects, folders }, composeUpOperation(node)];
+  const expected_digest = node.container?.digest ?? null;
+  return [{ kind: 'moveData', host, service, expected_digest, folders }, composeUpOperation(node)];
 }
 
 export const addBackendOperation = (node: BeNode): Operation =>

@@ -19,13 +19,15 @@ import { hasWrongData } from './wrong-data.ts';
 
 /** Returns the usual gates for stopping these nodes together. */
 export function gatesToStop(nodes: readonly (FeNode | BeNode)[]): SafetyGate[] {
-  const frontends = nodes.filter(isFrontend).map(({ key }) => key);
+  const frontendKeys = nodes.filter(isFrontend).map(({ key }) => key);
   const backends = nodes.flatMap(node => (isFrontend(node) ? [] : node));
-  const [storing, computing] = [backends.filter(node => !holdsNoTablets(node)), backends.filter(isComputeNode)];
+  const backendsWithTablets = backends.filter(node => !holdsNoTablets(node));
+  const computeNodes = backends.filter(isComputeNode);
+
   return [
-    ...frontends.map(node => ({ kind: 'quorum-without', node, alongside: frontends }) as const),
-    ...(storing.length === 0 ? [] : [gateToStopBackends(storing)]),
-    ...(computing.length === 0 ? [] : [gateToStopComputeNodes(computing)]),
+    ...frontendKeys.map(key => ({ kind: 'quorum-without', node: key, alongside: frontendKeys }) as const),
+    ...(backendsWithTablets.length === 0 ? [] : [gateToStopBackends(backendsWithTablets)]),
+    ...(computeNodes.length === 0 ? [] : [gateToStopComputeNodes(computeNodes)]),
   ];
 }
 
@@ -53,38 +55,47 @@ export const stopsWholeCluster = ({ intent, hosts, service }: RunRequest): boole
   intent === 'recover' || (intent === 'stop' && hosts === null && service === null);
 
 /** Whether the cluster may need this node, and nothing in the wave that stops it says otherwise. */
-function lacksGate(v: ClusterView, node: FeNode | BeNode, wave: readonly Step[]): boolean {
-  const permits = (gate: SafetyGate) => GATES_THAT_PERMIT_A_STOP.has(gate.kind) && namesNode(gate, node.key);
-  if (wave.some(({ gates }) => gates.some(permits))) return false;
+function lacksGate(view: ClusterView, node: FeNode | BeNode, steps: readonly Step[]): boolean {
+  const permitsStop = (gate: SafetyGate) => GATES_THAT_PERMIT_A_STOP.has(gate.kind) && namesNode(gate, node.key);
+  if (steps.some(({ gates }) => gates.some(permitsStop))) return false;
+
   // An outage needs `allow_outage` instead of a gate, and the leader may stop with it.
-  const isLeader = isFrontend(node) && node.host.address === v.rows?.leader;
-  if (wave.some(step => step.outage !== null && (isLeader || stoppedNodes(step.operations).has(node.key))))
-    return false;
-  const mayBeMember = isFrontend(node) || node.row !== null || v.rows === null;
-  return mayBeMember && !isDown(node) && !hasWrongData(v, node);
+  const isLeader = isFrontend(node) && node.host.address === view.rows?.leader;
+  const stopsInOutage = steps.some(
+    step => step.outage !== null && (isLeader || stoppedNodes(step.operations).has(node.key)),
+  );
+  if (stopsInOutage) return false;
+
+  const mayBeMember = isFrontend(node) || node.row !== null || view.rows === null;
+  return mayBeMember && !isDown(node) && !hasWrongData(view, node);
 }
 
 /** Adds to a wave the gates that its stops lack, and names their outages. Waits or postpones if such a gate fails. */
-export function withGuardedStops(v: ClusterView, decision: PlannerDecision): PlannerDecision {
-  if (decision.kind !== 'wave' || stopsWholeCluster(v.request)) return decision;
-  const keys = stoppedNodes(decision.steps.flatMap(({ operations }) => operations));
-  const stopped = [...allFrontends(v), ...allBackends(v)].filter(({ key }) => keys.has(key));
-  const ungated = stopped.find(node => lacksGate(v, node, decision.steps));
-  const gates = ungated === undefined ? [] : gatesToStop(stopped);
-  const why = whyAnyGateFails(gates, v);
-  if (ungated !== undefined && why !== null)
-    return waitOrPostpone(v, ungated, why, `${ungated.service.kind}_ready`, 'stopped');
+export function withGuardedStops(view: ClusterView, decision: PlannerDecision): PlannerDecision {
+  if (decision.kind !== 'wave' || stopsWholeCluster(view.request)) return decision;
+
+  const stoppedKeys = stoppedNodes(decision.steps.flatMap(({ operations }) => operations));
+  const nodesToStop = [...allFrontends(view), ...allBackends(view)].filter(({ key }) => stoppedKeys.has(key));
+  const ungatedNode = nodesToStop.find(node => lacksGate(view, node, decision.steps));
+
+  const addedGates = ungatedNode === undefined ? [] : gatesToStop(nodesToStop);
+  const gateFailure = whyAnyGateFails(addedGates, view);
+  if (ungatedNode !== undefined && gateFailure !== null)
+    return waitOrPostpone(view, ungatedNode, gateFailure, `${ungatedNode.service.kind}_ready`, 'stopped');
+
   const steps = decision.steps.map(step =>
-    withOutageOfNeededBackends(v, { ...step, gates: [...step.gates, ...gates] }),
+    withOutageOfNeededBackends(view, { ...step, gates: [...step.gates, ...addedGates] }),
   );
   return { ...decision, steps };
 }
 
 /** Names the outage if the step stops a BE which unhealthy tablets need. Only `allow_outage` permits that. */
-function withOutageOfNeededBackends(v: ClusterView, step: Step): Step {
-  const stops = step.gates.flatMap(gate => (gate.kind === 'replicas-without' ? gate.nodes : []));
-  const tables = step.outage === null ? tablesOfGroups(tabletsLosingQuorum(v, new Set(stops))) : [];
-  return tables.length === 0
-    ? step
-    : { ...step, outage: `${abbreviateList(tables, 3)}: too few healthy replicas remain` };
+function withOutageOfNeededBackends(view: ClusterView, step: Step): Step {
+  if (step.outage !== null) return step;
+
+  const stoppedKeys = step.gates.flatMap(gate => (gate.kind === 'replicas-without' ? gate.nodes : []));
+  const affectedTables = tablesOfGroups(tabletsLosingQuorum(view, new Set(stoppedKeys)));
+  if (affectedTables.length === 0) return step;
+
+  return { ...step, outage: `${abbreviateList(affectedTables, 3)}: too few healthy replicas remain` };
 }

@@ -13,15 +13,19 @@ import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { machineStep, nodeStep, stopIfPresent } from './step-builders.ts';
 
 /** Drops the nodes that a recovery could not compare. The record comes first, because the run may be killed. */
-export function abandonUncomparedBackendsRule(v: ClusterView): PlannerDecision | null {
-  const rows = rowsToAbandon(v);
-  const endpoints = [
-    ...rows.filter(row => row.is_compute_node !== true).map(memberEndpoint),
-    // The metadata may have missed that a declared BE was added.
-    ...v.backends
-      .filter(node => !isComputeNode(node) && comparisonOf(v, node).kind === 'abandon')
-      .map(declaredEndpoint),
-  ];
+export function abandonUncomparedBackendsRule(view: ClusterView): PlannerDecision | null {
+  const rows = rowsToAbandon(view);
+  const registeredEndpoints = rows.filter(row => row.is_compute_node !== true).map(memberEndpoint);
+  // The metadata may have missed that a declared BE was added.
+  const declaredEndpoints = view.backends
+    .filter(node => !isComputeNode(node) && comparisonOf(view, node).kind === 'abandon')
+    .map(declaredEndpoint);
+  const endpointsToRecord = new Set([
+    ...recordedUncomparedEndpoints(view),
+    ...registeredEndpoints,
+    ...declaredEndpoints,
+  ]);
+
   const drops = rows.map(
     ({ host, heartbeat_port: port, is_compute_node }): Operation => ({
       kind: 'sql',
@@ -29,44 +33,49 @@ export function abandonUncomparedBackendsRule(v: ClusterView): PlannerDecision |
     }),
   );
   const reason = `the data of ${abbreviateList(rows.map(memberEndpoint), 20)} is given up`;
+  const dropSteps = drops.length === 0 ? [] : [machineStep(null, 'abandon', reason, drops)];
+
   return (
-    saveRecord(v, [...new Set([...recordedUncomparedEndpoints(v), ...endpoints])].sort()) ??
-    runStepsDecisionOrNull('drop nodes', drops.length === 0 ? [] : [machineStep(null, 'abandon', reason, drops)]) ??
-    clearUncomparedBackendsRule(v)
+    saveRecord(view, [...endpointsToRecord].sort()) ??
+    runStepsDecisionOrNull('drop nodes', dropSteps) ??
+    clearUncomparedBackendsRule(view)
   );
 }
 
 /** Copies the record to new FE machines, and takes out the BEs that have joined again. */
-export function updateRecordOfUncomparedBackendsRule(v: ClusterView): PlannerDecision | null {
-  const recorded = recordedUncomparedEndpoints(v);
-  if (v.rows === null || recorded.length === 0) return null;
-  const members = new Set(v.rows.backends.map(memberEndpoint));
-  return saveRecord(
-    v,
-    recorded.filter(endpoint => !members.has(endpoint)),
-  );
+export function updateRecordOfUncomparedBackendsRule(view: ClusterView): PlannerDecision | null {
+  const recordedEndpoints = recordedUncomparedEndpoints(view);
+  if (view.rows === null || recordedEndpoints.length === 0) return null;
+
+  const memberEndpoints = new Set(view.rows.backends.map(memberEndpoint));
+  const absentEndpoints = recordedEndpoints.filter(endpoint => !memberEndpoints.has(endpoint));
+  return saveRecord(view, absentEndpoints);
 }
 
-function saveRecord(v: ClusterView, endpoints: readonly string[]): PlannerDecision | null {
+/** Writes this list of uncompared BEs to each FE machine that has another list. */
+function saveRecord(view: ClusterView, endpoints: readonly string[]): PlannerDecision | null {
+  const frontendsWithOtherRecord = view.frontends
+    .filter(isSelectedAndReachable)
+    .filter(({ machine }) => String(machine?.fe.state.uncompared_backends ?? []) !== String(endpoints));
+
   const reason =
     endpoints.length === 0 ? 'all have joined again' : `${abbreviateList(endpoints, 20)} may only join without data`;
-  const steps = v.frontends
-    .filter(isSelectedAndReachable)
-    .filter(({ machine }) => String(machine?.fe.state.uncompared_backends ?? []) !== String(endpoints))
-    .map(({ host: { address: host } }) =>
-      machineStep(host, 'record', reason, [{ kind: 'writeUncompared', host, endpoints }]),
-    );
+  const steps = frontendsWithOtherRecord.map(({ host: { address } }) =>
+    machineStep(address, 'record', reason, [{ kind: 'writeUncompared', host: address, endpoints }]),
+  );
   return runStepsDecisionOrNull('save which BEs were not compared', steps);
 }
 
 /** Returns the chosen BEs that a recovery may have dropped, and that still have their data or their old membership. */
-const backendsWithUncomparedData = (v: ClusterView): BeNode[] =>
-  v.backends.filter(node => mayBeUncompared(v, node) && isSelectedAndReachable(node) && clusterIdOf(node) !== null);
+const backendsWithUncomparedData = (view: ClusterView): BeNode[] =>
+  view.backends.filter(
+    node => mayBeUncompared(view, node) && isSelectedAndReachable(node) && clusterIdOf(node) !== null,
+  );
 
-const whyUncompared = (v: ClusterView, node: BeNode): string =>
-  wasDroppedUncompared(v, node)
+const whyUncompared = (view: ClusterView, node: BeNode): string =>
+  wasDroppedUncompared(view, node)
     ? 'a recovery has dropped it without comparing its data'
-    : `it may have the disks of a BE that a recovery has dropped uncompared (${abbreviateList(recordedUncomparedEndpoints(v), 3)})`;
+    : `it may have the disks of a BE that a recovery has dropped uncompared (${abbreviateList(recordedUncomparedEndpoints(view), 3)})`;
 
 /** Stops a BE or compute node, and moves everything in its storage folders aside. */
 export const clearStorageOperations = (node: BeNode): Operation[] => [
@@ -75,22 +84,21 @@ export const clearStorageOperations = (node: BeNode): Operation[] => [
 ];
 
 /** Moves the data of such BEs aside, so that a deploy adds them as new ones. */
-export const clearUncomparedBackendsRule = (v: ClusterView): PlannerDecision | null =>
-  runStepsDecisionOrNull(
-    'move aside data that was not compared',
-    backendsWithUncomparedData(v).map(node =>
-      nodeStep(node, 'clear', whyUncompared(v, node), clearStorageOperations(node)),
-    ),
+export function clearUncomparedBackendsRule(view: ClusterView): PlannerDecision | null {
+  const steps = backendsWithUncomparedData(view).map(node =>
+    nodeStep(node, 'clear', whyUncompared(view, node), clearStorageOperations(node)),
   );
+  return runStepsDecisionOrNull('move aside data that was not compared', steps);
+}
 
-export const refuseUncomparedBackendsRule = (v: ClusterView): PlannerDecision | null =>
-  refuseIfAnyProblems(
-    backendsWithUncomparedData(v).map(node =>
-      startProblem(
-        node,
-        'E_UNCOMPARED',
-        `${node.key} may only join without its data: ${whyUncompared(v, node)}.`,
-        way`${DEPLOY}: that moves the data aside, and adds the BE again.`,
-      ),
+export function refuseUncomparedBackendsRule(view: ClusterView): PlannerDecision | null {
+  const problems = backendsWithUncomparedData(view).map(node =>
+    startProblem(
+      node,
+      'E_UNCOMPARED',
+      `${node.key} may only join without its data: ${whyUncompared(view, node)}.`,
+      way`${DEPLOY}: that moves the data aside, and adds the BE again.`,
     ),
   );
+  return refuseIfAnyProblems(problems);
+}

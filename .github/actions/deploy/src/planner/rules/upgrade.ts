@@ -48,68 +48,79 @@ import { waitUntil } from './wait-limit.ts';
  * balancing settings, so that a later run can restore them.
  */
 
-const changesNow = (v: ClusterView): boolean => pendingVersionChange(v) !== null && !isReleaseChangePostponed(v);
+const isReleaseChanging = (view: ClusterView): boolean =>
+  pendingVersionChange(view) !== null && !isReleaseChangePostponed(view);
 
 /**
  * Whether the node keeps its old container, because its restart or the release change would cause a forbidden outage.
  */
-export const keepsOldContainerDefinition = (v: ClusterView, node: ClusterNode): boolean =>
-  isReleaseChangePostponed(v) ? nodeNeedsVersionChange(v, node) : nodesWhoseRestartCausesOutage(v).has(node);
+export const keepsOldContainerDefinition = (view: ClusterView, node: ClusterNode): boolean =>
+  isReleaseChangePostponed(view) ? nodeNeedsVersionChange(view, node) : nodesWhoseRestartCausesOutage(view).has(node);
 
 /** Postpones the release change on every node if it would cause an outage that cluster.yaml does not allow. */
-export const postponeReleaseChangeForOutageRule: Rule = v => {
-  const outage = outageOfReleaseChange(v);
+export const postponeReleaseChangeForOutageRule: Rule = view => {
+  const outage = outageOfReleaseChange(view);
   if (outage === null) return null;
-  const { of, advice } = outage;
-  const why = `because the change to ${v.desired.version} causes an outage of ${of}`;
-  const sentence = (node: ClusterNode, does: string) => `${node.service.name} on ${node.host.address} ${does}, ${why}.`;
-  const nodes = [...v.frontends, ...v.backends];
-  const joining = nodes.filter(node => turnOf(v, node) === 'wait' && !nodeNeedsVersionChange(v, node));
-  const replaced = joining.some(isFrontend) ? v.leavingFrontends.filter(node => node.row !== null) : [];
+
+  const nodes = [...view.frontends, ...view.backends];
+  const keepingRelease = nodesOfOtherRelease(view, nodes);
+  const waitingToJoin = nodes.filter(node => turnOf(view, node) === 'wait' && !nodeNeedsVersionChange(view, node));
+  const waitingToLeave = waitingToJoin.some(isFrontend) ? view.leavingFrontends.filter(node => node.row !== null) : [];
+
+  const { advice } = outage;
+  const cause = `because the change to ${view.desired.version} causes an outage of ${outage.of}`;
+  const messageFor = (node: ClusterNode, effect: string) =>
+    `${node.service.name} on ${node.host.address} ${effect}, ${cause}.`;
+
   return postponeChanges([
-    ...nodesOfOtherRelease(v, nodes).map(node =>
-      stopProblem(node, 'E_OUTAGE', sentence(node, `keeps release ${releaseAt(node)}`), advice),
+    ...keepingRelease.map(node =>
+      stopProblem(node, 'E_OUTAGE', messageFor(node, `keeps release ${releaseAt(node)}`), advice),
     ),
-    ...joining.map(node => startProblem(node, 'E_OUTAGE', sentence(node, 'does not join yet'), advice)),
-    ...replaced.map(node => stopProblem(node, 'E_OUTAGE', sentence(node, 'is not replaced yet'), advice)),
+    ...waitingToJoin.map(node => startProblem(node, 'E_OUTAGE', messageFor(node, 'does not join yet'), advice)),
+    ...waitingToLeave.map(node => stopProblem(node, 'E_OUTAGE', messageFor(node, 'is not replaced yet'), advice)),
   ]);
 };
 
 /** Returns warnings for people who approve a release change: there may be no way back. [] if there is one. */
 export function upgradeWarnings(desired: ClusterJson, world: World, progress?: 'planned' | 'begun'): string[] {
-  const v = readOnlyView(desired, world);
-  const [from] = otherReleasesOf(v, v.frontends);
-  const advice = from === undefined ? null : downgradeWarning(from, v.desired.version, progress);
-  return advice === null ? [] : [advice];
+  const view = readOnlyView(desired, world);
+  const [oldestRelease] = otherReleasesOf(view, view.frontends);
+  if (oldestRelease === undefined) return [];
+
+  const warning = downgradeWarning(oldestRelease, view.desired.version, progress);
+  return warning === null ? [] : [warning];
 }
 
 /** Brings a node to its declared definition, including a new release. */
 export const restartWithDeclaredVersion =
-  (v: ClusterView): RestartStrategy =>
+  (view: ClusterView): RestartStrategy =>
   node => {
-    const change = pendingVersionChange(v);
-    if (change === null || !nodeNeedsVersionChange(v, node)) return restartWithNewContainerDefinition(v)(node);
-    const { operations } = restartWithNewContainerDefinition(v)(node);
-    const from = releaseAt(node) ?? change.fromRelease;
+    const plainRestart = restartWithNewContainerDefinition(view)(node);
+    const change = pendingVersionChange(view);
+    if (change === null || !nodeNeedsVersionChange(view, node)) return plainRestart;
+
+    const fromRelease = releaseAt(node) ?? change.fromRelease;
     const { host, expected_digest } = observedContainerRef(node);
-    // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
-    const copy: Operation = { kind: 'copyMetadata', host, expected_digest, release: from };
-    const before = node.service.kind === 'fe' ? [copy] : [];
-    if (turnOf(v, node) === 'rejoin')
+
+    if (turnOf(view, node) === 'rejoin')
       return {
         action: 'downgrade',
-        reason: `${from} becomes ${v.desired.version}: its metadata moves aside, and it copies that of the leader`,
+        reason: `${fromRelease} becomes ${view.desired.version}: its metadata moves aside, and it copies that of the leader`,
         operations: [
-          { kind: 'writeState', host, peers: peerFrontendsFor(v, host) },
+          { kind: 'writeState', host, peers: peerFrontendsFor(view, host) },
           stopOperation(node),
           asideMetadataOperation(node, 'rollback'),
-          ...operations,
+          ...plainRestart.operations,
         ],
       };
+
+    // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
+    const copyMetadata: Operation = { kind: 'copyMetadata', host, expected_digest, release: fromRelease };
+    const safeguards = node.service.kind === 'fe' ? [copyMetadata] : [];
     return {
-      action: isNewerThanDeclared(v, from) ? 'downgrade' : 'upgrade',
-      reason: `${from} becomes ${v.desired.version}`,
-      operations: [...before, ...operations],
+      action: isNewerThanDeclared(view, fromRelease) ? 'downgrade' : 'upgrade',
+      reason: `${fromRelease} becomes ${view.desired.version}`,
+      operations: [...safeguards, ...plainRestart.operations],
     };
   };
 
@@ -117,23 +128,35 @@ export const restartWithDeclaredVersion =
  * Gives the declared release to a follower that crashes with another one, if no FE can lead without it. The usual steps
  * of a release change need a leader.
  */
-export const changeReleaseOfCrashingFollowerRule: Rule = v => {
-  const node = v.frontends.find(
-    one => votesByMetadata(one) && isCrashLooping(one) && turnOf(v, one) === 'change' && one.isSelectedForRun,
+export const changeReleaseOfCrashingFollowerRule: Rule = view => {
+  if (view.rows !== null) return null;
+
+  const follower = view.frontends.find(
+    node => votesByMetadata(node) && isCrashLooping(node) && turnOf(view, node) === 'change' && node.isSelectedForRun,
   );
-  if (v.rows !== null || node === undefined) return null;
-  const step = restartStep(node, restartWithDeclaredVersion(v), [], null);
-  const written = { switches: savedSwitches(v), unhealthy_tablets_before: null, reads_newer_journal: true };
-  return goesBackASeries(v) && !readsNewerJournal(node)
-    ? runStepsDecisionOrNull('save the tablet balancing settings', [saveSettingsStep(node, 'it rolls back', written)])
-    : runStepsDecisionOrNull('change the release of an FE that crashes', [step]);
+  if (follower === undefined) return null;
+
+  const mustLearnToReadNewerJournal = goesBackASeries(view) && !readsNewerJournal(follower);
+  if (mustLearnToReadNewerJournal) {
+    const record = {
+      switches: savedBalancingSettings(view),
+      unhealthy_tablets_before: null,
+      reads_newer_journal: true,
+    };
+    return runStepsDecisionOrNull('save the tablet balancing settings', [
+      saveSettingsStep(follower, 'it rolls back', record),
+    ]);
+  }
+
+  const step = restartStep(follower, restartWithDeclaredVersion(view), [], null);
+  return runStepsDecisionOrNull('change the release of an FE that crashes', [step]);
 };
 
 /** Whether no BE runs the new release yet. Then one BE tries it alone. */
-export function needsCanaryBackend(v: ClusterView): boolean {
-  return (
-    pendingVersionChange(v) !== null && v.backends.every(node => isComputeNode(node) || nodeNeedsVersionChange(v, node))
-  );
+export function needsCanaryBackend(view: ClusterView): boolean {
+  if (pendingVersionChange(view) === null) return false;
+
+  return view.backends.every(node => isComputeNode(node) || nodeNeedsVersionChange(view, node));
 }
 
 const BALANCING_OFF = {
@@ -144,96 +167,113 @@ const BALANCING_OFF = {
 } satisfies Partial<SettingsOverriddenForUpgrade>;
 
 /** Returns the tablet balancing settings from before the release change; null if none are saved. */
-const savedSwitches = (v: ClusterView): SettingsOverriddenForUpgrade | null =>
-  v.frontends.map(node => node.machine?.fe.state.settings_before_upgrade ?? null).find(one => one !== null) ?? null;
+function savedBalancingSettings(view: ClusterView): SettingsOverriddenForUpgrade | null {
+  const settingsOnMachines = view.frontends.map(node => node.machine?.fe.state.settings_before_upgrade ?? null);
+  return settingsOnMachines.find(settings => settings !== null) ?? null;
+}
 
 /** Whether tablet balancing may still be off on an FE. */
-export const isBalancingSuspended = (v: ClusterView): boolean => savedSwitches(v) !== null;
+export const isBalancingSuspended = (view: ClusterView): boolean => savedBalancingSettings(view) !== null;
 
 /** Saves the tablet balancing settings on all FE machines, so that a later run can restore them after a killed one. */
-export const saveBalancingSettingsRule: Rule = v => {
-  if (!changesNow(v)) return null;
-  const back = goesBackASeries(v);
-  const before = savedSwitches(v);
-  const lacking = v.frontends.filter(node => isSelectedAndReachable(node) && back && !readsNewerJournal(node));
-  if (lacking.length === 0 && (before !== null || v.backends.length === 0)) return null;
-  const now = before ?? v.world.upgrade_overrides_by_fe[v.rows?.leader ?? ''];
-  if (now === undefined) return waitUntil(v, 'query', 'the leader reports its tablet balancing settings');
-  const unhealthy = before === null ? unhealthyTabletsAtRunStart(v) : unhealthyTabletBaseline(v);
-  return runStepsDecisionOrNull(
-    'save the tablet balancing settings',
-    v.frontends.filter(isSelectedAndReachable).map(node =>
-      saveSettingsStep(node, 'they change during the release change', {
-        switches: now,
-        unhealthy_tablets_before: unhealthy,
-        reads_newer_journal: back,
-      }),
-    ),
-  );
+export const saveBalancingSettingsRule: Rule = view => {
+  if (!isReleaseChanging(view)) return null;
+
+  const frontends = view.frontends.filter(isSelectedAndReachable);
+  const savedSettings = savedBalancingSettings(view);
+  const isSeriesRolledBack = goesBackASeries(view);
+
+  const lacksSavedSettings = savedSettings === null && view.backends.length > 0;
+  const lacksJournalSetting = isSeriesRolledBack && !frontends.every(readsNewerJournal);
+  if (!lacksSavedSettings && !lacksJournalSetting) return null;
+
+  const settings = savedSettings ?? view.world.upgrade_overrides_by_fe[view.rows?.leader ?? ''];
+  if (settings === undefined) return waitUntil(view, 'query', 'the leader reports its tablet balancing settings');
+
+  const record = {
+    switches: settings,
+    unhealthy_tablets_before: savedSettings === null ? unhealthyTabletsAtRunStart(view) : unhealthyTabletBaseline(view),
+    reads_newer_journal: isSeriesRolledBack,
+  };
+  const steps = frontends.map(node => saveSettingsStep(node, 'they change during the release change', record));
+  return runStepsDecisionOrNull('save the tablet balancing settings', steps);
 };
 
-const saveSettingsStep = (
-  node: FeNode,
-  reason: string,
-  written: Pick<
-    Extract<Operation, { kind: 'writeSwitches' }>,
-    'switches' | 'unhealthy_tablets_before' | 'reads_newer_journal'
-  >,
-): Step => nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...written }]);
+/** The record of a release change on an FE's machine. */
+type ReleaseChangeRecord = Pick<
+  Extract<Operation, { kind: 'writeSwitches' }>,
+  'switches' | 'unhealthy_tablets_before' | 'reads_newer_journal'
+>;
+
+const saveSettingsStep = (node: FeNode, reason: string, record: ReleaseChangeRecord): Step =>
+  nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...record }]);
 
 /**
  * Switches tablet balancing off during a release change, so that StarRocks does not copy the tablets of a restarting
  * BE. Repeats this after an FE restarts and forgets it. Tablet repair stays on while a restart may wait for it.
  */
-export const suspendBalancingRule: Rule = v => {
-  const before = savedSwitches(v);
-  if (!changesNow(v) || before === null) return null;
-  const silent = v.frontends.filter(
+export const suspendBalancingRule: Rule = view => {
+  const savedSettings = savedBalancingSettings(view);
+  if (!isReleaseChanging(view) || savedSettings === null) return null;
+
+  const silentFrontends = view.frontends.filter(
     node =>
       isServing(node) &&
-      v.world.upgrade_overrides_by_fe[node.host.address] === undefined &&
+      view.world.upgrade_overrides_by_fe[node.host.address] === undefined &&
       isSelectedAndReachable(node),
   );
-  if (silent.length > 0) {
-    const hosts = silent.map(node => node.host.address);
+  if (silentFrontends.length > 0) {
+    const hosts = silentFrontends.map(node => node.host.address);
     const reason = `${hosts.join(', ')} report their tablet balancing settings`;
-    return waitUntil(v, 'query', reason, silent);
+    return waitUntil(view, 'query', reason, silentFrontends);
   }
-  const name = 'tablet_sched_max_scheduling_tablets';
-  const allowsRepair = mayNeedTabletRepair(v);
-  const wanted = { ...whileReleasesDiffer(v, before), ...BALANCING_OFF, ...(allowsRepair && { [name]: before[name] }) };
-  const title = allowsRepair ? 'allow tablet repair' : 'switch tablet balancing and cloning off';
-  return switchTo(v, 'hold', wanted, {
-    title,
-    reason: allowsRepair ? title : 'no tablet may move while releases differ',
+
+  const withoutBalancing = { ...settingsWhileReleasesDiffer(view, savedSettings), ...BALANCING_OFF };
+  if (mayNeedTabletRepair(view)) {
+    const { tablet_sched_max_scheduling_tablets } = savedSettings;
+    const withRepair = { ...withoutBalancing, tablet_sched_max_scheduling_tablets };
+    return applySettings(view, 'hold', withRepair, { title: 'allow tablet repair', reason: 'allow tablet repair' });
+  }
+
+  return applySettings(view, 'hold', withoutBalancing, {
+    title: 'switch tablet balancing and cloning off',
+    reason: 'no tablet may move while releases differ',
   });
 };
 
-function mayNeedTabletRepair(v: ClusterView): boolean {
-  const { replicas } = v.world;
+function mayNeedTabletRepair(view: ClusterView): boolean {
+  const { replicas } = view.world;
   if (!replicas.known) return true;
+
   const { unhealthy } = replicas.value;
-  const isNeeded = (node: BeNode) => tabletsThatNeedBackend(v, unhealthy, node, [node]).length > 0;
-  return countTabletsIn(unhealthy) > unhealthyTabletBaseline(v) || v.backends.some(isNeeded);
+  const hasNewDamage = countTabletsIn(unhealthy) > unhealthyTabletBaseline(view);
+  const isNeededByUnhealthyTablet = (node: BeNode) => tabletsThatNeedBackend(view, unhealthy, node, [node]).length > 0;
+  return hasNewDamage || view.backends.some(isNeededByUnhealthyTablet);
 }
 
 /**
  * Returns the settings for the time of a release change. In a downgrade, a newer FE may lead until the last FE has gone
  * back, so older FEs must skip unknown journal entries.
  */
-const whileReleasesDiffer = (v: ClusterView, before: SettingsOverriddenForUpgrade): SettingsOverriddenForUpgrade =>
-  goesBackASeries(v) || v.frontends.some(readsNewerJournal)
-    ? { ...before, metadata_ignore_unknown_operation_type: 'true' }
-    : before;
+function settingsWhileReleasesDiffer(
+  view: ClusterView,
+  savedSettings: SettingsOverriddenForUpgrade,
+): SettingsOverriddenForUpgrade {
+  const mustSkipUnknownEntries = goesBackASeries(view) || view.frontends.some(readsNewerJournal);
+  return mustSkipUnknownEntries ? { ...savedSettings, metadata_ignore_unknown_operation_type: 'true' } : savedSettings;
+}
 
-function switchTo(
-  v: ClusterView,
+/** Sets these settings on all FEs; null if every FE that reports its settings has them already. */
+function applySettings(
+  view: ClusterView,
   action: 'hold' | 'resume',
-  wanted: SettingsOverriddenForUpgrade,
+  wantedSettings: SettingsOverriddenForUpgrade,
   { title, reason }: { readonly title: string; readonly reason: string },
 ): PlannerDecision | null {
-  if (Object.values(v.world.upgrade_overrides_by_fe).every(one => areUpgradeSettingsEqual(one, wanted))) return null;
-  const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wanted } }];
+  const reportedSettings = Object.values(view.world.upgrade_overrides_by_fe);
+  if (reportedSettings.every(settings => areUpgradeSettingsEqual(settings, wantedSettings))) return null;
+
+  const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wantedSettings } }];
   return runStepsDecisionOrNull(title, [machineStep(null, action, reason, operations)]);
 }
 
@@ -241,90 +281,101 @@ function switchTo(
  * Whether the FE has its earlier balancing settings back. A running FE that does not report them may still have
  * balancing off; a stopped FE has forgotten the override.
  */
-const isAsBefore = (v: ClusterView, node: FeNode, before: SettingsOverriddenForUpgrade): boolean => {
-  const now = v.world.upgrade_overrides_by_fe[node.host.address];
-  return now === undefined ? !isContainerRunning(node) : areUpgradeSettingsEqual(now, before);
-};
+function hasSettingsBack(view: ClusterView, node: FeNode, earlierSettings: SettingsOverriddenForUpgrade): boolean {
+  const reportedSettings = view.world.upgrade_overrides_by_fe[node.host.address];
+  if (reportedSettings === undefined) return !isContainerRunning(node);
+
+  return areUpgradeSettingsEqual(reportedSettings, earlierSettings);
+}
 
 /** Restores balancing before it deletes the saved settings, so that the next run can finish if this one is killed. */
-export const restoreBalancingRule: Rule = v => {
-  const before = savedSwitches(v);
-  if (before === null) return null;
+export const restoreBalancingRule: Rule = view => {
+  const savedSettings = savedBalancingSettings(view);
+  if (savedSettings === null) return null;
+
   // In an unfinished downgrade, a newer FE may become the leader, so the older FEs must still skip its unknown entries.
-  const reads_newer_journal = pendingVersionChange(v) !== null && v.frontends.some(readsNewerJournal);
-  const wanted = reads_newer_journal ? whileReleasesDiffer(v, before) : before;
-  const restoring = switchTo(v, 'resume', wanted, {
+  const reads_newer_journal = pendingVersionChange(view) !== null && view.frontends.some(readsNewerJournal);
+  const wantedSettings = reads_newer_journal ? settingsWhileReleasesDiffer(view, savedSettings) : savedSettings;
+  const restoring = applySettings(view, 'resume', wantedSettings, {
     title: 'restore tablet balancing and cloning',
     reason: 'a run has switched it off',
   });
   if (restoring !== null) return restoring;
-  const written = v.frontends.filter(
+
+  const restoredFrontends = view.frontends.filter(
     node =>
       isSelectedAndReachable(node) &&
       node.machine?.fe.state.settings_before_upgrade != null &&
-      isAsBefore(v, node, wanted),
+      hasSettingsBack(view, node, wantedSettings),
   );
-  return runStepsDecisionOrNull(
-    'forget the saved balancing settings',
-    written.map(node =>
-      saveSettingsStep(node, 'they are restored', {
-        switches: null,
-        unhealthy_tablets_before: null,
-        reads_newer_journal,
-      }),
-    ),
-  );
+  const emptyRecord = { switches: null, unhealthy_tablets_before: null, reads_newer_journal };
+  const steps = restoredFrontends.map(node => saveSettingsStep(node, 'they are restored', emptyRecord));
+  return runStepsDecisionOrNull('forget the saved balancing settings', steps);
 };
 
-export const restoreBalancingAfterReleaseChangeRule: Rule = v => (changesNow(v) ? null : restoreBalancingRule(v));
+export const restoreBalancingAfterReleaseChangeRule: Rule = view =>
+  isReleaseChanging(view) ? null : restoreBalancingRule(view);
 
 /**
  * Has the leader write a metadata image, from which a newer release starts if it cannot replay the journal. This
  * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
  */
-export const checkpointMetadataBeforeReleaseChangeRule: Rule = v => {
-  const changing = nodesOfOtherRelease(v, v.frontends);
-  return changing.length === 0 || isReleaseChangePostponed(v)
-    ? null
-    : imageOn(v, changing, 'before', 'before the first node changes its release');
+export const checkpointMetadataBeforeReleaseChangeRule: Rule = view => {
+  const changingFrontends = nodesOfOtherRelease(view, view.frontends);
+  if (changingFrontends.length === 0 || isReleaseChangePostponed(view)) return null;
+
+  return writeAndAwaitImage(view, changingFrontends, 'before', 'before the first node changes its release');
 };
 
 /**
  * Has the leader write a metadata image after a downgrade. The image replaces the journal entries of the newer release,
  * so that older FEs no longer have to skip them.
  */
-export const checkpointMetadataAfterDowngradeRule: Rule = v =>
-  pendingVersionChange(v) === null && v.frontends.some(readsNewerJournal)
-    ? imageOn(v, v.frontends, 'after', 'every FE is back at the older release')
-    : null;
+export const checkpointMetadataAfterDowngradeRule: Rule = view => {
+  const hasDowngradeEnded = pendingVersionChange(view) === null && view.frontends.some(readsNewerJournal);
+  if (!hasDowngradeEnded) return null;
 
-function imageOn(
-  v: ClusterView,
+  return writeAndAwaitImage(view, view.frontends, 'after', 'every FE is back at the older release');
+};
+
+/** Positions in the result of `newestMetadataImages`. */
+const METADATA_IMAGE = 0;
+const STORAGE_IMAGE = 1;
+
+/** Asks the leader once for new images, and then waits until these FEs have them; null when they do. */
+function writeAndAwaitImage(
+  view: ClusterView,
   frontends: readonly FeNode[],
-  when: MetadataCheckpointPhase,
+  phase: MetadataCheckpointPhase,
   reason: string,
 ): PlannerDecision | null {
-  const asked = v.progress.images_before_checkpoint?.[when];
-  if (asked === undefined) {
-    const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', phase: when } }];
-    return runStepsDecisionOrNull('ask the leader for an image of the metadata', [
-      machineStep(null, 'image', reason, operations),
-    ]);
+  const imagesAtRequest = view.progress.images_before_checkpoint?.[phase];
+  if (imagesAtRequest === undefined) {
+    const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', phase } }];
+    const step = machineStep(null, 'image', reason, operations);
+    return runStepsDecisionOrNull('ask the leader for an image of the metadata', [step]);
   }
-  const behind = (which: number): FeNode[] =>
+
+  const frontendsWithoutNew = (image: number): FeNode[] =>
     frontends.filter(node => {
-      const before = asked[node.host.address]?.[which];
-      const now = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[which] ?? -1);
-      return before !== undefined && isServing(node) && now <= before;
+      const idAtRequest = imagesAtRequest[node.host.address]?.[image];
+      const idNow = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[image] ?? -1);
+      return idAtRequest !== undefined && isServing(node) && idNow <= idAtRequest;
     });
-  const wait = (nodes: readonly FeNode[], what: string) =>
-    waitUntil(v, 'image', `the new image of ${what} is on ${nodes.map(({ host }) => host.address).join(', ')}`, nodes);
-  const [metadata, storage] = [behind(0), behind(1)];
-  if (metadata.length > 0) return wait(metadata, 'the metadata');
-  const second = { ...wait(storage, 'the object storage'), limit_seconds: STORAGE_IMAGE_SECONDS, limit_key: null };
-  return storage.length === 0 || v.progress.abandoned_waits_and_tools?.includes(second.reason)
-    ? null
-    : { ...second, optional: true };
+  const awaitImage = (nodes: readonly FeNode[], subject: string) => {
+    const hosts = nodes.map(({ host }) => host.address);
+    return waitUntil(view, 'image', `the new image of ${subject} is on ${hosts.join(', ')}`, nodes);
+  };
+
+  const lackingMetadataImage = frontendsWithoutNew(METADATA_IMAGE);
+  if (lackingMetadataImage.length > 0) return awaitImage(lackingMetadataImage, 'the metadata');
+
+  const lackingStorageImage = frontendsWithoutNew(STORAGE_IMAGE);
+  if (lackingStorageImage.length === 0) return null;
+
+  const wait = awaitImage(lackingStorageImage, 'the object storage');
+  const wasGivenUp = view.progress.abandoned_waits_and_tools?.includes(wait.reason);
+  return wasGivenUp ? null : { ...wait, limit_seconds: STORAGE_IMAGE_SECONDS, limit_key: null, optional: true };
 }
 
 /**

@@ -7,20 +7,24 @@ import type { PlannerDecision, TimeoutKey } from '../world/step.ts';
 const OVERLOAD_FACTOR = 4;
 
 /** Returns the wait until `reason` is true. Meanwhile the run observes the machines of `nodes` again. */
-export const waitUntil = (
-  v: ClusterView,
-  key: TimeoutKey,
+export function waitUntil(
+  view: ClusterView,
+  timeoutKey: TimeoutKey,
   reason: string,
   nodes: readonly {
     readonly host: { readonly address: string };
     readonly service: { readonly name: ServiceName };
   }[] = [],
-): Extract<PlannerDecision, { kind: 'wait' }> => ({
-  kind: 'wait',
-  reason,
-  hosts_to_observe: [...new Set(nodes.map(({ host }) => host.address))],
-  service: nodes[0]?.service.name ?? null,
+): Extract<PlannerDecision, { kind: 'wait' }> {
   // An FE loads its catalog before it answers, so its limit grows with the catalog.
-  limit_seconds: v.desired.timeouts[key] + (key === 'fe_ready' ? OVERLOAD_FACTOR * catalogLoadSeconds(v.world) : 0),
-  limit_key: key,
-});
+  const catalogSeconds = timeoutKey === 'fe_ready' ? OVERLOAD_FACTOR * catalogLoadSeconds(view.world) : 0;
+
+  return {
+    kind: 'wait',
+    reason,
+    hosts_to_observe: [...new Set(nodes.map(({ host }) => host.address))],
+    service: nodes[0]?.service.name ?? null,
+    limit_seconds: view.desired.timeouts[timeoutKey] + catalogSeconds,
+    limit_key: timeoutKey,
+  };
+}

@@ -24,98 +24,116 @@ import { postponeChanges } from './rule.ts';
 import { waitUntil } from './wait-limit.ts';
 
 /**
- * Decides what to do when a safety check blocks a step. Waits up to the timeout `limit` if a node is recovering,
+ * Decides what to do when a safety check blocks a step. Waits up to the timeout `timeoutKey` if a node is recovering,
  * so that the check may pass later. Otherwise postpones the step, because the wait would never end.
  */
 export function waitOrPostpone(
-  v: ClusterView,
+  view: ClusterView,
   node: ClusterNode,
   reason: string,
-  limit: TimeoutKey,
-  what = 'restarted',
+  timeoutKey: TimeoutKey,
+  actionParticiple = 'restarted',
 ): PlannerDecision {
-  const recovering = [...v.frontends, ...v.backends].filter(
-    other =>
-      isContainerRunning(other) &&
-      other.row !== null &&
-      (!isServing(other) || (other !== node && mayCatchUp(v, other))) &&
-      !lacksData(other),
-  );
-  if (recovering.length > 0 || blacklistsSettle(v))
-    return { ...waitUntil(v, limit, `${node.key} may be ${what}`, recovering), service: null };
-  return postponeChanges([closedGateProblem(v, node, reason, what)]);
+  const isRecovering = (other: FeNode | BeNode): boolean => {
+    if (!isContainerRunning(other) || other.row === null || lacksData(other)) return false;
+    return !isServing(other) || (other !== node && mayCatchUp(view, other));
+  };
+  const recoveringNodes = [...view.frontends, ...view.backends].filter(isRecovering);
+
+  const waitMayHelp = recoveringNodes.length > 0 || mayBlacklistsSettle(view);
+  if (!waitMayHelp) return postponeChanges([closedGateProblem(view, node, reason, actionParticiple)]);
+
+  return { ...waitUntil(view, timeoutKey, `${node.key} may be ${actionParticiple}`, recoveringNodes), service: null };
 }
 
 /** Returns a wait until the replicas are read or repaired. Its time limit starts again with each repaired tablet. */
-export function awaitReplicas(v: ClusterView, reason: string, obstacle: string): PlannerDecision {
-  const unhealthy = countUnhealthyTablets(v.world.replicas);
+export function awaitReplicas(view: ClusterView, reason: string, obstacle: string): PlannerDecision {
+  const unhealthy = countUnhealthyTablets(view.world.replicas);
   return {
-    ...waitUntil(v, 'be_ready', reason),
+    ...waitUntil(view, 'be_ready', reason),
     replica_obstacle: obstacle,
     ...(unhealthy.known && { tablets_left: unhealthy.value }),
   };
 }
 
 /** Returns a wait if only unread or unhealthy replicas keep the BEs of this gate from stopping; otherwise null. */
-export function awaitReplicasBeforeStop(v: ClusterView, gate: GateNodes, what = 'restarted'): PlannerDecision | null {
-  const obstacle = findStopObstacle(v, gate);
-  const mayEnd = obstacle?.kind === 'unread' || (obstacle?.kind === 'unhealthy' && !isBlacklistedOnPurpose(v));
-  return mayEnd ? awaitReplicas(v, `${abbreviateList(gate.nodes, 3)} may be ${what}`, obstacle.reason) : null;
+export function awaitReplicasBeforeStop(
+  view: ClusterView,
+  gate: GateNodes,
+  actionParticiple = 'restarted',
+): PlannerDecision | null {
+  const obstacle = findStopObstacle(view, gate);
+  const waitMayHelp = obstacle?.kind === 'unread' || (obstacle?.kind === 'unhealthy' && !isBlacklistedOnPurpose(view));
+  if (!waitMayHelp) return null;
+
+  return awaitReplicas(view, `${abbreviateList(gate.nodes, 3)} may be ${actionParticiple}`, obstacle.reason);
 }
 
 /** Whether the node serves but does not count yet, for a reason that needs no person. */
-const mayCatchUp = (v: ClusterView, node: FeNode | BeNode): boolean =>
-  isFrontend(node) ? whyNodeDoesNotCount(v, node)?.check.frontendLoses === 'vote' : awaitsTabletReport(node);
+const mayCatchUp = (view: ClusterView, node: FeNode | BeNode): boolean =>
+  isFrontend(node) ? whyNodeDoesNotCount(view, node)?.check.frontendLoses === 'vote' : awaitsTabletReport(node);
 
 /**
  * Whether a run or a person keeps a working BE blacklisted. It misses every new write, so waiting cannot make its
  * tablets healthy.
  */
-const isBlacklistedOnPurpose = (v: ClusterView): boolean =>
-  blacklistedBackends(v).some(
-    node => isServing(node) && blacklistEntriesForBackend(v.world, node).some(({ addedBy }) => addedBy !== 'starrocks'),
+const isBlacklistedOnPurpose = (view: ClusterView): boolean =>
+  blacklistedBackends(view).some(
+    node =>
+      isServing(node) && blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy !== 'starrocks'),
   );
 
 /**
  * Whether a wait may clear the blacklists: an FE's list is still unread, or has an automatic entry for a healthy BE.
  */
-const blacklistsSettle = (v: ClusterView): boolean =>
-  frontendsWithUnknownBlacklist(v.world).length > 0 ||
-  blacklistedBackends(v).some(
-    node => isServing(node) && blacklistEntriesForBackend(v.world, node).some(({ addedBy }) => addedBy === 'starrocks'),
+const mayBlacklistsSettle = (view: ClusterView): boolean =>
+  frontendsWithUnknownBlacklist(view.world).length > 0 ||
+  blacklistedBackends(view).some(
+    node =>
+      isServing(node) && blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy === 'starrocks'),
   );
 
 /** Like `waitOrPostpone`, for several nodes. The first node must be the one most likely to pass its safety check. */
 export function waitOrPostponeNodes<N extends ClusterNode>(
-  v: ClusterView,
+  view: ClusterView,
   nodes: readonly N[],
-  why: (node: N) => string,
-  what?: string,
+  reasonOf: (node: N) => string,
+  actionParticiple?: string,
 ): PlannerDecision | null {
   const [first] = nodes;
   if (first === undefined) return null;
-  const answer = waitOrPostpone(v, first, why(first), 'be_ready', what);
-  return answer.kind === 'blocked'
-    ? postponeChanges(nodes.map(node => closedGateProblem(v, node, why(node), what)))
-    : answer;
+
+  const decision = waitOrPostpone(view, first, reasonOf(first), 'be_ready', actionParticiple);
+  if (decision.kind !== 'blocked') return decision;
+
+  return postponeChanges(nodes.map(node => closedGateProblem(view, node, reasonOf(node), actionParticiple)));
 }
 
-function closedGateProblem(v: ClusterView, node: ClusterNode, reason: string, what = 'restarted'): Refusal {
-  const [frontends, backends] = [allFrontends(v), allBackends(v)];
-  const others = (node.service.kind === 'fe' ? [...frontends, ...backends] : [...backends, ...frontends]).filter(
-    other => other !== node,
-  );
-  const advice = adviceForUnhealthyMember(v, others) ?? (v.rows === null ? DIAGNOSE : adviceForTooFewNodes(v, node));
-  const message = `${node.service.name} on ${node.host.address} cannot be ${what} now: ${reason}.`;
+function closedGateProblem(
+  view: ClusterView,
+  node: ClusterNode,
+  reason: string,
+  actionParticiple = 'restarted',
+): Refusal {
+  const frontends = allFrontends(view);
+  const backends = allBackends(view);
+  const sameKindFirst = node.service.kind === 'fe' ? [...frontends, ...backends] : [...backends, ...frontends];
+  const otherNodes = sameKindFirst.filter(other => other !== node);
+
+  const advice =
+    adviceForUnhealthyMember(view, otherNodes) ?? (view.rows === null ? DIAGNOSE : adviceForTooFewNodes(view, node));
+  const message = `${node.service.name} on ${node.host.address} cannot be ${actionParticiple} now: ${reason}.`;
   return stopProblem(node, 'E_GATE', message, advice);
 }
 
 /** If a declared node of the same kind cannot join because its machine is away, no further machine is needed. */
-function adviceForTooFewNodes(v: ClusterView, { service }: ClusterNode): Advice {
-  const awaited = (service.kind === 'fe' ? v.frontends : v.backends).find(
+function adviceForTooFewNodes(view: ClusterView, { service }: ClusterNode): Advice {
+  const nodesOfKind = service.kind === 'fe' ? view.frontends : view.backends;
+  const awaitedNode = nodesOfKind.find(
     ({ row, machine, host }) => row === null && machine === null && !host.maintenance,
   );
-  return awaited === undefined ? TOO_FEW_NODES : adviceForAbsentMachine(awaited.host, v);
+
+  return awaitedNode === undefined ? TOO_FEW_NODES : adviceForAbsentMachine(awaitedNode.host, view);
 }
 
 const TOO_FEW_NODES = way`The cluster cannot do without it. ${worded({ edit: 'add-host' }, 'add a machine')} first, and ${DEPLOY}.`;
