@@ -15,6 +15,7 @@ import {
 import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';
 import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
 import { maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
+import { memoize } from '../world/memoize.ts';
 import { isDown, isDownOrDead, isServing } from '../world/node-state.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
 import { nodeNounOf } from '../world/placement.ts';
@@ -22,6 +23,7 @@ import { type Quorum, quorumOf } from '../world/quorum.ts';
 import { tablesBelowDefaultReplicas } from '../world/replica-counts.ts';
 import { replicasToKeepUp, tablesWithAtMostReplicas } from '../world/replica-map.ts';
 import { stoppedNodes } from '../world/step.ts';
+import type { World } from '../world/world.ts';
 import type { ParallelStepWave, Plan } from './plan.ts';
 
 /** The nodes that are down during a wave, and the quorum and replicas that remain. */
@@ -58,16 +60,26 @@ export function availabilityImpactPerWave(
   const [firstWave] = waves;
   if (firstWave === undefined) return [];
 
-  const downBeforePlan = new Set(keysOfNodesAway(readOnlyView(desired, firstWave.worldBefore), new Set()));
-  return waves.map(wave => impactOfWave(readOnlyView(desired, wave.worldBefore), wave, downBeforePlan));
+  // A rollout over hundreds of BEs has hundreds of waves. They share one view, and all that is computed from it.
+  const viewOf = memoize((world: World) => readOnlyView(desired, world));
+
+  const downBeforePlan = new Set(keysOfNodesAway(viewOf(firstWave.worldBefore), new Set()));
+  return waves.map(wave => impactOfWave(viewOf(wave.worldBeforeRollout ?? wave.worldBefore), wave, downBeforePlan));
 }
 
 type QuorumImpact = NonNullable<WaveAvailabilityImpact['quorum']>;
 type ReplicaImpact = NonNullable<WaveAvailabilityImpact['replicas']>;
 
 /** The cluster does not miss a BE that holds no tablets. */
-const backendsWithTablets = (view: ClusterView): BeNode[] =>
-  allBackends(view).filter(node => node.row !== null && !holdsNoTablets(node));
+const backendsWithTablets = memoize((view: ClusterView): readonly BeNode[] =>
+  allBackends(view).filter(node => node.row !== null && !holdsNoTablets(node)),
+);
+
+/** The BEs with tablets of each machine, beginning with the machine that has the most. */
+const backendsByMachine = memoize((view: ClusterView): readonly (readonly BeNode[])[] => {
+  const groups = groupBy(backendsWithTablets(view), node => node.host.address);
+  return [...groups.values()].sort((a, b) => b.length - a.length);
+});
 
 /** Returns `address/service` of the members that are down, or that `stoppedKeys` names. */
 const keysOfNodesAway = (view: ClusterView, stoppedKeys: ReadonlySet<string>): string[] =>
@@ -153,7 +165,7 @@ function replicasDuringWave(
   const gateKeepsMajority = hasReplicaGate && awayBackends.some(node => !isDown(node) && stoppedKeys.has(node.key));
   const leftIfHealthy = Math.max(
     gateKeepsMajority ? replicasToKeepUp({ is_internal: false, wanted_replicas: all }) : 0,
-    all - mostReplicasOn(awayBackends, backendsWithTablets(view), all),
+    all - mostReplicasOn(view, awayBackends, all),
   );
 
   // An unhealthy tablet has fewer replicas to begin with.
@@ -172,12 +184,15 @@ function replicasAfterOneMoreFailure(
   { left, all }: ReplicaImpact,
   awayKeys: ReadonlySet<string>,
 ): number {
-  const holders = backendsWithTablets(view);
-  const remaining = holders.filter(node => !awayKeys.has(node.key));
-  const backendsByMachine = groupBy(remaining, node => node.host.address);
-  const [onLargestMachine = []] = [...backendsByMachine.values()].sort((a, b) => b.length - a.length);
+  let onLargestMachine: readonly BeNode[] = [];
+  for (const backends of backendsByMachine(view)) {
+    if (backends.length <= onLargestMachine.length) break;
 
-  return Math.max(0, left - mostReplicasOn(onLargestMachine, holders, all));
+    const remaining = backends.filter(node => !awayKeys.has(node.key));
+    if (remaining.length > onLargestMachine.length) onLargestMachine = remaining;
+  }
+
+  return Math.max(0, left - mostReplicasOn(view, onLargestMachine, all));
 }
 
 /** Returns the lowest replica count of any partition that was read, or else of new tables. */
@@ -196,8 +211,8 @@ function fewestReplicas({ desired, world }: ClusterView): Pick<ReplicaImpact, 'a
  * Returns how many replicas of one tablet these BEs can have. StarRocks puts replicas on different machines if there are
  * enough. Locations do not count, because older and colocated tables ignore them.
  */
-const mostReplicasOn = (backends: readonly BeNode[], allHolders: readonly BeNode[], replicaCount: number): number =>
-  countMachines(allHolders) >= replicaCount ? countMachines(backends) : backends.length;
+const mostReplicasOn = (view: ClusterView, backends: readonly BeNode[], replicaCount: number): number =>
+  backendsByMachine(view).length >= replicaCount ? countMachines(backends) : backends.length;
 
 /**
  * Returns a sentence about what is unavailable now or after one more failure; null if nothing is.
@@ -233,6 +248,8 @@ function describeNextFailure(
 /** Returns one sentence for each thing that clients notice during these operations. */
 function clientEffects(view: ClusterView, operations: readonly Operation[]): string[] {
   const stoppedKeys = stoppedNodes(operations);
+  if (stoppedKeys.size === 0) return [];
+
   const effects: string[] = [];
 
   const acceptingBackends = backendsAcceptingTablets(view, []);

@@ -44,6 +44,11 @@ export interface ParallelStepWave {
   readonly steps: readonly Step[];
   /** The expected state of the cluster when these steps start, if all earlier steps succeed. */
   readonly worldBefore: World;
+  /**
+   * Set if the wave is one of a series of BE restarts that do not affect each other: the state before the first of them.
+   * The same nodes work in it as in `worldBefore`.
+   */
+  readonly worldBeforeRollout?: World;
   /** The wave follows a drain, which may take days. This run ends before it, and a later run does it. */
   readonly isLeftToLaterRun?: boolean;
 }
@@ -205,7 +210,13 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
     const rollout = planBackendRollout(withoutBlockedParts(view).view, decision);
     const nextWaves = rollout?.waves ?? [{ ...decision, worldBefore: worldNow }];
     for (const { title, steps, worldBefore } of nextWaves)
-      waves.push({ title, steps, worldBefore, ...(isLeftToLaterRun ? { isLeftToLaterRun } : {}) });
+      waves.push({
+        title,
+        steps,
+        worldBefore,
+        ...(rollout !== null && { worldBeforeRollout: worldNow }),
+        ...(isLeftToLaterRun && { isLeftToLaterRun }),
+      });
     if (waves.length > maxWaves) throw new Error(`the plan does not end: ${decision.title}`);
 
     const operations = decision.steps.flatMap(step => step.operations);
