@@ -41,8 +41,8 @@ import { cleanUpKilledTestRestores, testRestoreBackup } from './test-restore.ts'
  * and views that StarRocks' snapshots omit. A backup counts only once its manifest is written, which happens last. If
  * the run is interrupted before that, the next run completes the backup.
  */
-export function runBackup(options: RunOptions, means?: BackupRunTestOverrides): Promise<RunReport> {
-  const run = new BackupOrRestoreRun(options, means);
+export function runBackup(options: RunOptions, overrides?: BackupRunTestOverrides): Promise<RunReport> {
+  const run = new BackupOrRestoreRun(options, overrides);
   return run.report(makeBackup(run), BACKUP_INTERRUPTED_PROBLEM);
 }
 
@@ -58,54 +58,75 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
   const { options, access } = run;
   await access.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
+
   // This comes before the bucket, whose outage may be the reason why the last backup was killed.
   await access.resumePausedLoads(outcome => reportLoads(run, outcome));
+
   const decision = await observeAndDecide(run);
-  const { unchosenDatabases, backupToResume, backupsToDelete, databases } = decision;
+  const { unchosenDatabases, backupToResume } = decision;
   if (unchosenDatabases.length > 0)
     run.advice.push(`The backup leaves out ${abbreviateList(unchosenDatabases, 5)}, as chosen.`);
   planSteps(run, decision);
-  if (options.dryRun) {
-    if (options.desired.cluster.backup?.pause_loads === true)
-      await access.withLoadsPaused(
-        databases.map(({ name }) => name),
-        async () => undefined,
-        outcome => reportLoads(run, outcome),
-      );
-    const old = backupsToDelete.map(({ name }) => name);
-    if (backupToResume !== null)
-      run.notes.push(`A backup would complete ${backupToResume.name}, which an earlier run has begun.`);
-    if (decision.absentDatabases.length > 0)
-      run.notes.push(
-        `A backup would fail: the cluster has no database ${abbreviateList(decision.absentDatabases, 5)}. Correct \`backup.databases\` in cluster.yaml.`,
-      );
-    if (old.length > 0) run.notes.push(`A complete backup would replace ${abbreviateList(old, 3)}.`);
-    const count = plural(databases.length, databaseNoun(decision));
-    return { headline: `a backup would copy ${count} to ${access.settings.location}` };
-  }
+  if (options.dryRun) return previewBackup(run, decision);
 
-  const jobs = await run.openRepository();
+  const jobContext = await run.openRepository();
   await cleanUpKilledTestRestores(run);
-  for (const one of decision.backupsToAbandon) await deleteProgressRecord(access.bucket, one);
-  const { headline, copiesByDatabase } = await completeBackup(run, await beginBackup(run, decision, jobs));
+  for (const abandoned of decision.backupsToAbandon) await deleteProgressRecord(access.bucket, abandoned);
+
+  const inProgress = await beginBackup(run, decision, jobContext);
+  const { headline, copiesByDatabase } = await completeBackup(run, inProgress);
   if (backupToResume === null) return { headline };
+
   const moment = utcMinuteText(backupStartTime(backupToResume));
   if (copiesByDatabase.size > 0)
     run.notes.push(`This run completed the backup ${backupToResume.name}, which is as of ${moment}.`);
-  return {
-    headline: ((await isOutdated(run, backupToResume, copiesByDatabase)) && (await backUpAgain(run, jobs))) || headline,
-  };
+
+  const needsNewBackup = await isOutdated(run, backupToResume, copiesByDatabase);
+  if (!needsNewBackup) return { headline };
+
+  const newHeadline = await backUpAgain(run, jobContext);
+  return { headline: newHeadline || headline };
+}
+
+/** Ends a dry run: reports what a backup would do. */
+async function previewBackup(run: BackupOrRestoreRun, decision: BackupDecision): Promise<RunConclusion> {
+  const { options, access } = run;
+  const { backupToResume, backupsToDelete, databases, absentDatabases } = decision;
+
+  if (options.desired.cluster.backup?.pause_loads === true)
+    await access.withLoadsPaused(
+      databases.map(({ name }) => name),
+      async () => undefined,
+      outcome => reportLoads(run, outcome),
+    );
+
+  const replacedNames = backupsToDelete.map(({ name }) => name);
+  if (backupToResume !== null)
+    run.notes.push(`A backup would complete ${backupToResume.name}, which an earlier run has begun.`);
+  if (absentDatabases.length > 0)
+    run.notes.push(
+      `A backup would fail: the cluster has no database ${abbreviateList(absentDatabases, 5)}. Correct \`backup.databases\` in cluster.yaml.`,
+    );
+  if (replacedNames.length > 0) run.notes.push(`A complete backup would replace ${abbreviateList(replacedNames, 3)}.`);
+
+  const databaseCount = plural(databases.length, databaseNoun(decision));
+  return { headline: `a backup would copy ${databaseCount} to ${access.settings.location}` };
 }
 
 async function observeAndDecide(run: BackupOrRestoreRun): Promise<BackupDecision> {
   const { sql, bucket, cluster } = run.access;
   const clusterId = cluster.identity.id ?? '';
+
   const databases: BackupWorld['databases'][number][] = [];
-  for (const one of await listUserDatabases(sql))
-    databases.push({ ...one, tables: await readDataTableNames(sql, one) });
+  for (const database of await listUserDatabases(sql))
+    databases.push({ ...database, tables: await readDataTableNames(sql, database) });
+
   const unfinished: BackupWorld['unfinishedBackups'][number][] = [];
-  for (const record of await unfinishedBackups(bucket))
-    unfinished.push({ record, hasSnapshot: record.cluster_id === clusterId && (await hasSnapshot(run, record)) });
+  for (const record of await unfinishedBackups(bucket)) {
+    const isOfThisCluster = record.cluster_id === clusterId;
+    unfinished.push({ record, hasSnapshot: isOfThisCluster && (await hasSnapshot(run, record)) });
+  }
+
   const world = {
     now: run.startedAt,
     clusterId,
@@ -121,8 +142,8 @@ async function hasSnapshot(
   backup: UnfinishedBackup,
 ): Promise<boolean> {
   for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
-    const row = await lastBackupJob(sql, { name });
-    if (row?.['SnapshotName'] === snapshot && isJobRunning(row)) return true;
+    const job = await lastBackupJob(sql, { name });
+    if (job?.['SnapshotName'] === snapshot && isJobRunning(job)) return true;
     if ((await findSnapshotInfoFile(bucket, snapshot)) !== null) return true;
   }
   return false;
@@ -157,41 +178,47 @@ async function beginBackup(
 ): Promise<BackupInProgress> {
   const { bucket, sql, cluster, metadataCopier } = run.access;
   const { backupToResume, selectedDatabases, databases } = decision;
+
   const name = backupToResume?.name ?? (await unusedBackupName(bucket, new Date()));
-  const begun = backupToResume ?? {
+  const unfinished = backupToResume ?? {
     name,
     cluster_id: cluster.identity.id ?? '',
     chosen: selectedDatabases,
     snapshots: {},
   };
-  const record = await BackupProgressRecord.take(bucket, begun);
+  const record = await BackupProgressRecord.take(bucket, unfinished);
   const saveMetadata = await metadataCopier.beginUpload(name, run.polling);
+
   if (backupToResume === null) {
     run.doing('reading users, grants and views');
     await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.catalog}`, await readDefinitions(sql));
   }
   const { definitions } = await bucket.definitionsOf({ name, format: MANIFEST_FORMAT_VERSION });
+
   const backups = await run.backups();
-  const owed = databases.map(one => ({ ...one, tables: tablesOwedBy(one, definitions, backups) }));
+  const databasesToCopy = databases.map(database => ({
+    ...database,
+    tables: tablesOwedBy(database, definitions, backups),
+  }));
   const earlierCountsByDatabase = await readEarlierCounts(bucket, backups);
   const loadedDatabases = new Set(definitions.loads.map(({ database }) => database));
-  const aroundSnapshots = (names: readonly string[], work: () => Promise<void>): Promise<void> =>
-    run.options.desired.cluster.backup?.pause_loads === true && names.some(one => loadedDatabases.has(one))
-      ? run.access.withLoadsPaused(names, work, outcome => reportLoads(run, outcome))
-      : work();
-  return {
-    decision,
-    jobContext,
-    record,
-    saveMetadata,
-    copier: new BackupCopier(owed, record, {
-      ...jobContext,
-      bucket,
-      earlierCountsByDatabase,
-      loadedDatabases,
-      aroundSnapshots,
-    }),
+
+  const aroundSnapshots = (databaseNames: readonly string[], work: () => Promise<void>): Promise<void> => {
+    const mustPauseLoads =
+      run.options.desired.cluster.backup?.pause_loads === true &&
+      databaseNames.some(database => loadedDatabases.has(database));
+    if (!mustPauseLoads) return work();
+    return run.access.withLoadsPaused(databaseNames, work, outcome => reportLoads(run, outcome));
   };
+
+  const copier = new BackupCopier(databasesToCopy, record, {
+    ...jobContext,
+    bucket,
+    earlierCountsByDatabase,
+    loadedDatabases,
+    aroundSnapshots,
+  });
+  return { decision, jobContext, record, saveMetadata, copier };
 }
 
 function reportLoads(
@@ -199,7 +226,8 @@ function reportLoads(
   { steps, notes = [], problems = [], statements = [] }: LoadOutcome,
 ): void {
   run.loadSteps.push(...steps);
-  run.notes.push(...notes, ...(problems.length === 0 ? statements : []));
+  run.notes.push(...notes);
+  if (problems.length === 0) run.notes.push(...statements);
   run.addResults(
     problems.map(problem => ({ item: 'definition', name: 'the loads', kind: 'failed', problem, statements })),
   );
@@ -209,39 +237,47 @@ type Copies = ReadonlyMap<string, FinishedDatabaseCopy>;
 
 async function completeBackup(
   run: BackupOrRestoreRun,
-  work: BackupInProgress,
+  inProgress: BackupInProgress,
 ): Promise<{ headline: string; copiesByDatabase: Copies }> {
-  const { decision, jobContext, record, saveMetadata } = work;
+  const { decision, jobContext, record, saveMetadata } = inProgress;
   const { bucket, settings } = run.access;
-  const { copiesByDatabase, missing } = await copyDatabases(run, work);
+
+  const { copiesByDatabase, missing } = await copyDatabases(run, inProgress);
   await record.checkOwner();
-  let backup: Backup | null = null;
+
   // If no database could be copied, write no manifest: it would look like a backup.
-  if (copiesByDatabase.size > 0 || missing.length === 0) {
-    const { selectedDatabases } = decision;
-    const image = await copyMetadata(run, saveMetadata);
-    const lacking = [...copiesByDatabase.values()].flatMap(copy => copy.missing);
-    missing.push(...(await reportMissingTables(run, lacking)));
-    const about = {
-      name: record.name,
-      repository: jobContext.repository,
-      missing,
-      ...(selectedDatabases && { chosen: selectedDatabases }),
-    };
-    backup = await finalizeBackup(run, { ...about, ...image }, copiesByDatabase);
-  }
-  await deleteProgressRecord(bucket, record);
-  if (backup === null) {
+  const hasEveryCopyFailed = copiesByDatabase.size === 0 && missing.length > 0;
+  if (hasEveryCopyFailed) {
+    await deleteProgressRecord(bucket, record);
     await checkAndPruneBackups(run, null);
     return { headline: 'no database could be copied', copiesByDatabase };
   }
+
+  const { selectedDatabases } = decision;
+  const metadataField = await copyMetadata(run, saveMetadata);
+  const omittedTables = [...copiesByDatabase.values()].flatMap(copy => copy.missing);
+  missing.push(...(await reportMissingTables(run, omittedTables)));
+
+  const manifestFields = {
+    name: record.name,
+    repository: jobContext.repository,
+    missing,
+    ...(selectedDatabases && { chosen: selectedDatabases }),
+    ...metadataField,
+  };
+  const backup = await finalizeBackup(run, manifestFields, copiesByDatabase);
+  await deleteProgressRecord(bucket, record);
+
   const { name, gaps = [], metadata } = backup;
   run.addResults(gaps.map(gap => openResult('left-out', gap.what, unreadableDefinitionText(gap))));
-  const holds = `${plural(copiedUserDatabases(backup).length, databaseNoun(decision))} with ${plural(tableNamesOf(backup).length, 'table')}`;
-  if (missing.length > 0 || metadata === undefined) run.notes.push(`The backup ${name} has the rest: ${holds}.`);
+  const databaseCount = plural(copiedUserDatabases(backup).length, databaseNoun(decision));
+  const contents = `${databaseCount} with ${plural(tableNamesOf(backup).length, 'table')}`;
+  const isIncomplete = missing.length > 0 || metadata === undefined;
+  if (isIncomplete) run.notes.push(`The backup ${name} has the rest: ${contents}.`);
+
   const isChecked = !decision.needsTestRestore || (await proveNewBackup(run, backup, jobContext));
   await checkAndPruneBackups(run, isChecked ? name : null);
-  return { headline: `backed up ${holds} to ${settings.location}, as ${name}`, copiesByDatabase };
+  return { headline: `backed up ${contents} to ${settings.location}, as ${name}`, copiesByDatabase };
 }
 
 async function copyDatabases(
@@ -250,30 +286,36 @@ async function copyDatabases(
 ): Promise<{ copiesByDatabase: Copies; missing: OmittedTableOrDatabase[] }> {
   const copies = new Map<string, FinishedDatabaseCopy>();
   const missing: OmittedTableOrDatabase[] = [];
+
   for (const database of databases) {
     await run.step([{ item: 'database', name: database.name }], async () => {
       const copy = await copier.waitForCopy(database).catch(error => {
-        missing.push({ what: database.name, why: error instanceof DatabaseNotCopiedError ? error.why : error.message });
+        const why = error instanceof DatabaseNotCopiedError ? error.why : error.message;
+        missing.push({ what: database.name, why });
         throw error;
       });
+
       copies.set(database.name, copy);
       run.addResults(resultsOfCopy(database.name, copy));
       return `${plural(copy.tables.length, 'table')} as of ${utcMinuteText(copy.as_of)}`;
     });
   }
+
   for (const name of absentDatabases) {
     const hint = 'Correct `backup.databases` in cluster.yaml.';
     const { problem, why } = new DatabaseNotCopiedError({ name }, 'the cluster has none of this name', hint);
     run.addResults([{ item: 'database', name, kind: 'failed', problem }]);
     missing.push({ what: name, why });
   }
+
   return { copiesByDatabase: copies, missing };
 }
 
 function resultsOfCopy(database: string, { tables, uncounted = {} }: FinishedDatabaseCopy): ItemResult[] {
-  const [why] = Object.values(uncounted);
-  const names = Object.keys(uncounted).map(table => `${database}.${table}`);
-  const message = `The backup has no numbers of rows for ${abbreviateList(names, 5)}, so no restore can compare them: ${why}.`;
+  const [firstReason] = Object.values(uncounted);
+  const uncountedTables = Object.keys(uncounted).map(table => `${database}.${table}`);
+  const message = `The backup has no numbers of rows for ${abbreviateList(uncountedTables, 5)}, so no restore can compare them: ${firstReason}.`;
+
   return tables.map((table): ItemResult => {
     const item = { item: 'table', name: `${database}.${table}` } as const;
     return Object.hasOwn(uncounted, table) ? { ...item, kind: 'not-compared', message } : { ...item, kind: 'saved' };
@@ -282,17 +324,18 @@ function resultsOfCopy(database: string, { tables, uncounted = {} }: FinishedDat
 
 async function copyMetadata(
   run: BackupOrRestoreRun,
-  save: BackupInProgress['saveMetadata'],
+  saveMetadata: BackupInProgress['saveMetadata'],
 ): Promise<Pick<Backup, 'metadata'>> {
   const item = { item: 'definition', name: 'the metadata of the FEs' } as const;
-  let saved: Pick<Backup, 'metadata'> = {};
+
+  let metadataField: Pick<Backup, 'metadata'> = {};
   await run.step([item], async () => {
-    const metadata = await save();
-    saved = { metadata };
+    const metadata = await saveMetadata();
+    metadataField = { metadata };
     run.addResults([{ ...item, kind: 'saved' }]);
     return `image ${metadata.image} of ${metadata.host}, encrypted`;
   });
-  return saved;
+  return metadataField;
 }
 
 /**
@@ -302,13 +345,13 @@ async function copyMetadata(
 async function proveNewBackup(
   run: BackupOrRestoreRun,
   backup: Backup,
-  jobs: BackupOrRestoreJobContext,
+  jobContext: BackupOrRestoreJobContext,
 ): Promise<boolean> {
   let hasRun = false;
   await run.step([], async () => {
     let summary = 'not tested: the next backup tries again';
     hasRun = await run.attempt('The next backup tries the test restore again.', async () => {
-      summary = await testRestoreBackup(run, backup, jobs);
+      summary = await testRestoreBackup(run, backup, jobContext);
     });
     return summary;
   });
@@ -316,14 +359,20 @@ async function proveNewBackup(
 }
 
 /** Whether a new backup is needed after a resumed one, because that one is too old or lacks tables that exist now. */
-async function isOutdated(run: BackupOrRestoreRun, earlier: UnfinishedBackup, copies: Copies): Promise<boolean> {
+async function isOutdated(run: BackupOrRestoreRun, resumed: UnfinishedBackup, copies: Copies): Promise<boolean> {
   const { sql } = run.access;
-  if (run.startedAt.getTime() - backupStartTime(earlier).getTime() > FRESH_MS) return true;
+  const ageMs = run.startedAt.getTime() - backupStartTime(resumed).getTime();
+  if (ageMs > FRESH_MS) return true;
+
   // A backup of more databases may have overtaken it, and retention may then have deleted it at once.
-  if ((await run.backups()).some(({ name, foreign }) => foreign !== true && name > earlier.name)) return true;
+  const backups = await run.backups();
+  const isOvertaken = backups.some(({ name, foreign }) => foreign !== true && name > resumed.name);
+  if (isOvertaken) return true;
+
   for (const database of await listUserDatabases(sql)) {
     const copy = copies.get(database.name);
     if (copy?.wasResumed !== true) continue;
+
     const isKnown = (table: string): boolean =>
       copy.tables.includes(table) || copy.missing.some(({ what }) => what === `${database.name}.${table}`);
     if (!(await readDataTableNames(sql, database)).every(isKnown)) return true;
@@ -336,15 +385,20 @@ async function isOutdated(run: BackupOrRestoreRun, earlier: UnfinishedBackup, co
  * next run completes the new backup, so that each run still produces one backup.
  * @returns the headline of the new backup; null if it is not complete yet
  */
-async function backUpAgain(run: BackupOrRestoreRun, jobs: BackupOrRestoreJobContext): Promise<string | null> {
+async function backUpAgain(run: BackupOrRestoreRun, jobContext: BackupOrRestoreJobContext): Promise<string | null> {
   // Hours may have passed.
   await run.access.observe();
   const decision = await observeAndDecide(run);
-  const work = await beginBackup(run, decision, jobs);
-  if (await work.copier.waitUntil(new Date(run.startedAt.getTime() + MAX_RUN_MS))) {
-    planSteps(run, decision);
-    return (await completeBackup(run, work)).headline;
+  const inProgress = await beginBackup(run, decision, jobContext);
+
+  const deadline = new Date(run.startedAt.getTime() + MAX_RUN_MS);
+  const isCopied = await inProgress.copier.waitUntil(deadline);
+  if (!isCopied) {
+    run.notes.push(`StarRocks is copying the next backup, ${inProgress.record.name}. The next run completes it.`);
+    return null;
   }
-  run.notes.push(`StarRocks is copying the next backup, ${work.record.name}. The next run completes it.`);
-  return null;
+
+  planSteps(run, decision);
+  const { headline } = await completeBackup(run, inProgress);
+  return headline;
 }

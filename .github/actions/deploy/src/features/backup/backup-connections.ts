@@ -42,7 +42,7 @@ interface ObservedCluster {
 export type BackupAccess = Omit<Pick<BackupConnections, keyof BackupConnections>, 'machines' | 'hosts'>;
 
 /** How long SQL statements are retried. A leader election takes up to 50 s, and an FE's restart about as long. */
-const GAP = { limitMs: 120_000, pauseMs: 1000 };
+const SQL_RETRY = { limitMs: 120_000, pauseMs: 1000 };
 
 /**
  * Holds the SSH connections, the SQL session and the bucket that a backup or restore uses. It can reconnect, because
@@ -60,15 +60,17 @@ export class BackupConnections {
   #statusRows: ClusterStatusRows | null = null;
 
   /** @throws DeployError if cluster.yaml names no place for backups */
-  constructor(options: RunOptions, gap = GAP) {
+  constructor(options: RunOptions, sqlRetry = SQL_RETRY) {
     const { cluster } = options.desired;
     const { user = ROOT_USER, fe_ports, timeouts } = cluster;
     this.#options = options;
     this.machines = new ClusterMachines(options);
-    const { liveCluster } = this.machines;
+
     const { settings, bucket } = openBackupLocation(options, this.machines);
     this.settings = settings;
     this.bucket = bucket;
+
+    const { liveCluster } = this.machines;
     this.sql = new ClusterSql({
       user,
       password: options.password,
@@ -76,7 +78,7 @@ export class BackupConnections {
       timeoutMs: timeouts.query * 1000,
       // A restore compares the times of partitions with those of SHOW RESTORE, which 4.1 prints in UTC+8 in any session.
       session: { time_zone: "'+08:00'" },
-      retry: gap,
+      retry: sqlRetry,
       frontends: () => liveCluster.frontends(),
       findLeaderAddress: async () => {
         const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
@@ -89,6 +91,7 @@ export class BackupConnections {
         return true;
       },
     });
+
     this.metadataCopier = new FeMetadataCopier(options, this);
   }
 
@@ -104,17 +107,22 @@ export class BackupConnections {
    * bucket's keys
    */
   async observe(): Promise<void> {
-    const [{ liveCluster, unreached }, { mode, onProgress }] = [this.machines, this.#options];
+    const { liveCluster, unreached } = this.machines;
+    const { mode, onProgress } = this.#options;
+
     onProgress({ host: null, service: null, activity: 'observing' });
     this.sql.close();
     await this.connect();
+
     const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
     if (rows.known) {
       this.#statusRows = rows.value;
       return refuseIfReleaseLogsBucketKeys(this.cluster.release, this.settings);
     }
-    const [first] = liveCluster.frontends().length === 0 ? unreachedMachineProblems(unreached, null) : [];
-    if (first !== undefined) throw new DeployError({ ...first, step: mode });
+
+    const reachesNoFrontend = liveCluster.frontends().length === 0;
+    const [connectionProblem] = reachesNoFrontend ? unreachedMachineProblems(unreached, null) : [];
+    if (connectionProblem !== undefined) throw new DeployError({ ...connectionProblem, step: mode });
     throw new DeployError({
       code: 'E_NO_LEADER',
       message: `No ${mode} was begun, because ${rows.reason}.`,
@@ -126,15 +134,17 @@ export class BackupConnections {
   get cluster(): ObservedCluster {
     const { version, default_replication_num } = this.#options.desired.cluster;
     const { frontends = null, backends = [] } = this.#statusRows ?? {};
-    const storing = backends.filter(be => be.alive && be.is_compute_node !== true);
+    const storingBackends = backends.filter(backend => backend.alive && backend.is_compute_node !== true);
+    const freeBytesOfEach = storingBackends.map(
+      ({ raw_columns }) => parseStarRocksByteSize(raw_columns['AvailCapacity'] ?? '') ?? 0,
+    );
+
     return {
       identity: clusterIdentity(frontends, this.hosts),
       release: frontends?.find(({ role }) => role === 'LEADER')?.version ?? version,
-      liveBackendCount: storing.length,
-      freeBytes: Math.min(
-        ...storing.map(({ raw_columns }) => parseStarRocksByteSize(raw_columns['AvailCapacity'] ?? '') ?? 0),
-      ),
-      defaultReplicaCount: Math.max(1, Math.min(default_replication_num, storing.length)),
+      liveBackendCount: storingBackends.length,
+      freeBytes: Math.min(...freeBytesOfEach),
+      defaultReplicaCount: Math.max(1, Math.min(default_replication_num, storingBackends.length)),
     };
   }
 
@@ -146,28 +156,36 @@ export class BackupConnections {
   async tryBucket(): Promise<void> {
     const { desired, onProgress } = this.#options;
     onProgress({ host: null, service: null, activity: 'trying the bucket' });
-    const [ask] = this.machines.liveCluster.frontends();
+
+    const [frontend] = this.machines.liveCluster.frontends();
+    if (frontend === undefined) return;
+
     const timeoutMs = desired.cluster.timeouts.query * 1000;
-    if (ask !== undefined)
-      await checkStorage(ask, this.settings, { key: 'backup', timeoutMs }, uploadByFrontend(this.sql, this.settings));
+    const upload = uploadByFrontend(this.sql, this.settings);
+    await checkStorage(frontend, this.settings, { key: 'backup', timeoutMs }, upload);
   }
 
   /**
    * Runs `work` while holding the cluster's lock, so that no deploy runs meanwhile. A StarRocks job that `work` starts
    * may outlast the lock, but a later deploy waits for such a job.
-   * @param touched the addresses of the machines that `work` changes
+   * @param changedAddresses the addresses of the machines that `work` changes
    */
-  async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
+  async underLock<T>(work: () => Promise<T>, changedAddresses: readonly string[] = []): Promise<T> {
     const lock = () =>
-      lockHosts(this.#options, this.machines, initialObservedState(this.hosts, this.#statusRows), touched);
+      lockHosts(this.#options, this.machines, initialObservedState(this.hosts, this.#statusRows), changedAddresses);
+
     try {
       await lock().catch(async error => {
-        if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
+        const mayBeBrokenConnection =
+          error instanceof DeployError && !/^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code);
+        if (!mayBeBrokenConnection) throw error;
+
         // Reconnect before locking: an SSH connection may have broken during the hours of work.
         await this.connect();
         await lock();
       });
-      if (this.#options.signal.aborted) throw new DeployError(BEFORE_LOCK);
+
+      if (this.#options.signal.aborted) throw new DeployError(CANCELLED_BEFORE_JOB);
       return await work();
     } finally {
       await this.machines.releaseAll();
@@ -180,27 +198,33 @@ export class BackupConnections {
     work: () => Promise<void>,
     report: (outcome: LoadOutcome) => void,
   ): Promise<void> {
-    const known = initialObservedState(this.hosts, this.#statusRows);
-    await pauseLoadsDuring(this.#options, this.machines, known, { databases, work, report });
+    const world = initialObservedState(this.hosts, this.#statusRows);
+    await pauseLoadsDuring(this.#options, this.machines, world, { databases, work, report });
   }
 
   /** Resumes the routine loads that a killed backup has left paused. */
   async resumePausedLoads(report: (outcome: LoadOutcome) => void): Promise<void> {
     const { jobs } = loadRecordOf(initialObservedState(this.hosts, this.#statusRows));
-    if (!jobs.some(({ pause }) => pause?.cause === 'backup')) return;
+    const hasPausedJob = jobs.some(({ pause }) => pause?.cause === 'backup');
+    if (!hasPausedJob) return;
+
     const resume = () => this.withLoadsPaused([], async () => undefined, report);
-    await (this.#options.dryRun ? resume() : this.underLock(resume));
+    if (this.#options.dryRun) await resume();
+    else await this.underLock(resume);
   }
 
   /** Returns the record of restores that each FE machine has. Under the lock, only the locked machines are asked. */
   async readRestores(): Promise<string[]> {
     const { lockedHosts, connections } = this.machines;
-    if (lockedHosts.size > 0)
-      return (await this.#onLockedHosts(host => readRestoreRecords(connections, [host]))).flat();
-    const asked = this.#options.desired.cluster.hosts.filter(
+    if (lockedHosts.size > 0) {
+      const recordsOfEachHost = await this.#onLockedHosts(host => readRestoreRecords(connections, [host]));
+      return recordsOfEachHost.flat();
+    }
+
+    const reachedFeHosts = this.#options.desired.cluster.hosts.filter(
       ({ address, fe }) => fe !== null && this.hosts[address]?.known === true,
     );
-    return readRestoreRecords(connections, asked);
+    return readRestoreRecords(connections, reachedFeHosts);
   }
 
   /** Writes the record of restores to the machines that `underLock` has locked: at least a majority of the FE machines. */
@@ -211,12 +235,16 @@ export class BackupConnections {
   /** Gives up a machine whose connection has broken, as long as the run still holds a majority of the locks. */
   async #onLockedHosts<T>(work: (host: CompiledHost) => Promise<T>): Promise<T[]> {
     const { machines } = this;
+    const lockedHosts = this.#options.desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address));
+
     const results: T[] = [];
-    for (const host of this.#options.desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address))) {
+    for (const host of lockedHosts) {
       try {
         results.push(await work(host));
       } catch (error) {
-        if (!(error instanceof DeployError) || error.problem.code !== 'E_CONNECTION_LOST') throw error;
+        const isConnectionLost = error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
+        if (!isConnectionLost) throw error;
+
         await machines.release(host.address);
         if ((await machines.lostLocksError()) !== null) throw error;
       }
@@ -228,21 +256,21 @@ export class BackupConnections {
     const write = async () => {
       for (const host of hosts) await (await this.machines.open(host)).writeBackups(text);
     };
-    return this.underLock(
-      write,
-      hosts.map(({ address }) => address),
-    );
+    const addresses = hosts.map(({ address }) => address);
+    return this.underLock(write, addresses);
   }
 
   /** Writes the record of this run on the FE machines that have answered. @returns those on which that has failed */
   async keepRecord(record: AuditRecord): Promise<string[]> {
     const { desired, signal } = this.#options;
-    const keepers = desired.cluster.hosts.filter(({ address, fe }) => fe !== null && this.hosts[address]?.known);
-    const unwritten = await keepTaskRecord(this.machines.connections, keepers, record);
-    if (unwritten.length === 0 || signal.aborted) return unwritten;
+    const feHosts = desired.cluster.hosts.filter(({ address, fe }) => fe !== null && this.hosts[address]?.known);
+
+    const failedAddresses = await keepTaskRecord(this.machines.connections, feHosts, record);
+    if (failedAddresses.length === 0 || signal.aborted) return failedAddresses;
+
     // An SSH connection may have broken during the hours of work.
     await this.connect();
-    return keepTaskRecord(this.machines.connections, keepers, record);
+    return keepTaskRecord(this.machines.connections, feHosts, record);
   }
 
   close(): Promise<void> {
@@ -251,7 +279,7 @@ export class BackupConnections {
   }
 }
 
-const BEFORE_LOCK = {
+const CANCELLED_BEFORE_JOB = {
   code: 'E_CANCELLED',
   message: 'The run was cancelled before StarRocks began the next job.',
   hint: 'Run it again.',
@@ -275,14 +303,13 @@ function openBackupLocation(
   const { backup, timeouts } = desired.cluster;
   const settings = externalBackups ?? (backup && volumeSettings(backup, service_secrets));
   const { cluster } = externalBackups ?? desired.cluster;
-  if (settings !== undefined)
-    return {
-      settings,
-      bucket: openBackupBucket(machines, { cluster, timeouts }, settings, { retryPausesMs: RETRY_PAUSES_MS, signal }),
-    };
-  throw new DeployError({
-    code: 'E_BACKUP',
-    message: 'cluster.yaml does not say where backups go.',
-    hint: `Write \`location\`, \`properties\` and \`secrets\` under \`backup\`, and run ${quoteCommand('compile')}. .github/actions/deploy/docs/backup.md shows how.`,
-  });
+  if (settings === undefined)
+    throw new DeployError({
+      code: 'E_BACKUP',
+      message: 'cluster.yaml does not say where backups go.',
+      hint: `Write \`location\`, \`properties\` and \`secrets\` under \`backup\`, and run ${quoteCommand('compile')}. .github/actions/deploy/docs/backup.md shows how.`,
+    });
+
+  const retryOptions = { retryPausesMs: RETRY_PAUSES_MS, signal };
+  return { settings, bucket: openBackupBucket(machines, { cluster, timeouts }, settings, retryOptions) };
 }

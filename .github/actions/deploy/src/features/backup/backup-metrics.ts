@@ -5,25 +5,28 @@ import { type Backup, backupHealth, backupStartTime } from './decide/manifest.ts
 
 /**
  * Returns the Prometheus rule file that holds the times of the last backups.
- * @param all the newest first
+ * @param backups the newest first
  */
-export function renderBackupPrometheusRules({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
-  const { goodBackups, flawedNewest } = backupHealth(all, backup?.databases);
-  const begun = (one: Backup | undefined) => (one === undefined ? null : backupStartTime(one));
-  return renderBackupTimeRules(cluster, {
-    last: begun(goodBackups[0]),
-    proven: begun(goodBackups.find(one => one.proven)),
-    flawed: begun(flawedNewest?.backup),
+export function renderBackupPrometheusRules(cluster: ClusterJson, backups: readonly Backup[]): string {
+  const { goodBackups, flawedNewest } = backupHealth(backups, cluster.backup?.databases);
+  const startTimeOf = (backup: Backup | undefined) => (backup === undefined ? null : backupStartTime(backup));
+
+  return renderBackupTimeRules(cluster.cluster, {
+    last: startTimeOf(goodBackups[0]),
+    proven: startTimeOf(goodBackups.find(backup => backup.proven)),
+    flawed: startTimeOf(flawedNewest?.backup),
   });
 }
 
 /** Writes the times of the last backups to the cluster's Prometheus, if cluster.yaml declares one. */
 export async function publishBackupMetrics(run: BackupOrRestoreRun): Promise<void> {
   const { cluster } = run.options.desired;
-  const watching = cluster.hosts.filter(({ tools = [] }) => tools.some(({ kind }) => kind === 'prometheus'));
-  if (watching.length === 0 || !run.writesToBucket) return;
+  const prometheusHosts = cluster.hosts.filter(({ tools = [] }) => tools.some(({ kind }) => kind === 'prometheus'));
+  if (prometheusHosts.length === 0 || !run.writesToBucket) return;
+
   run.doing('telling Prometheus');
-  await run.attempt('Prometheus does not know of this backup yet.', async () =>
-    run.access.writePrometheusRules(watching, renderBackupPrometheusRules(cluster, await run.backups())),
-  );
+  await run.attempt('Prometheus does not know of this backup yet.', async () => {
+    const rules = renderBackupPrometheusRules(cluster, await run.backups());
+    return run.access.writePrometheusRules(prometheusHosts, rules);
+  });
 }

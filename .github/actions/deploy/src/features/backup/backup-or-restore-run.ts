@@ -19,7 +19,7 @@ import type { BackupOrRestoreJobContext, JobPollingSettings } from './starrocks/
  * How often a job is polled, and when it counts as stuck. StarRocks itself retries failed uploads for a day, and shows
  * the errors only in SHOW BACKUP.
  */
-const PACE: JobPollingSettings = { pollMs: 3000, stallLimitMs: 600_000 };
+const DEFAULT_POLLING: JobPollingSettings = { pollMs: 3000, stallLimitMs: 600_000 };
 
 /** The parts of a backup or restore run that tests can replace. */
 export interface BackupRunTestOverrides {
@@ -51,7 +51,7 @@ export class BackupOrRestoreRun {
 
   constructor(
     options: RunOptions,
-    { polling = PACE, access = new BackupConnections(options) }: BackupRunTestOverrides = {},
+    { polling = DEFAULT_POLLING, access = new BackupConnections(options) }: BackupRunTestOverrides = {},
   ) {
     this.options = options;
     this.access = access;
@@ -63,7 +63,7 @@ export class BackupOrRestoreRun {
   }
 
   addResults(results: readonly ItemResult[]): void {
-    for (const one of results) this.#results.push(one);
+    for (const result of results) this.#results.push(result);
   }
 
   /**
@@ -73,22 +73,26 @@ export class BackupOrRestoreRun {
    */
   async report(work: Promise<RunConclusion>, interrupted: Parameters<typeof makeProblem>[0]): Promise<RunReport> {
     const { options, access, startedAt, advice, results } = this;
-    const fatal: Problem[] = [];
+    const fatalProblems: Problem[] = [];
     let conclusion: RunConclusion = { headline: '' };
-    const concluded = work.then(words => {
-      conclusion = words;
+    const concluded = work.then(conclusionOfWork => {
+      conclusion = conclusionOfWork;
       this.doing(null);
     });
+
     try {
-      await awaitWithCancellationDeadline(options.signal, concluded, makeProblem(interrupted), one => fatal.push(one));
+      await awaitWithCancellationDeadline(options.signal, concluded, makeProblem(interrupted), problem =>
+        fatalProblems.push(problem),
+      );
       await this.#dropForeignRepository();
-      const problems = [...problemsOfResults(results), ...fatal];
+
+      const problems = [...problemsOfResults(results), ...fatalProblems];
       const outcome = this.#steps.outcome(problems, options.dryRun ? 'differs' : 'changed');
-      const open =
-        outcome === 'changed' && results.some(isOpenResult) && ({ outcome: 'differs', undone: true } as const);
+      const leavesWorkUndone = outcome === 'changed' && results.some(isOpenResult);
       const notes = [...messagesOfResults(results), ...this.notes];
-      const statements = [...new Set(results.flatMap(one => one.statements ?? []))];
-      const report = buildRunReport(options, access, {
+      const statements = [...new Set(results.flatMap(result => result.statements ?? []))];
+
+      const commonFields = buildRunReport(options, access, {
         ...newRunState(),
         started: startedAt,
         problems,
@@ -96,23 +100,25 @@ export class BackupOrRestoreRun {
         advice,
         statements,
       });
-      const own = {
+      const report = {
+        ...commonFields,
         outcome,
-        ...open,
+        ...(leavesWorkUndone && ({ outcome: 'differs', undone: true } as const)),
         ...conclusion,
         results,
         steps: [...this.loadSteps, ...this.#steps.all],
         hosts: [],
       };
-      return await this.#recorded(redactData({ ...report, ...own }, options.secrets));
+      return await this.#keepAuditRecord(redactData(report, options.secrets));
     } finally {
       await access.close();
     }
   }
 
   /** Leaves a record on the machines if the run has begun to change something. */
-  async #recorded(report: RunReport): Promise<RunReport> {
+  async #keepAuditRecord(report: RunReport): Promise<RunReport> {
     if (!this.#steps.hasBegun && report.outcome !== 'changed') return report;
+
     const record = auditRecord(report, this.options.provenance.repository, null);
     const warnings = await awaitRecord(this.access.keepRecord(record), this.options.signal);
     return { ...report, dangers: [...report.dangers, ...warnings], record };
@@ -121,14 +127,15 @@ export class BackupOrRestoreRun {
   /** Drops the repository of another cluster's backups, because its keys would stay in the FE metadata. */
   async #dropForeignRepository(): Promise<void> {
     if (this.#foreignRepositoryName === null) return;
+
     const statement = `DROP REPOSITORY ${sqlName(this.#foreignRepositoryName)}`;
     const note = `StarRocks still has the keys of the other cluster's bucket. To remove them: ${statement};`;
     if (this.options.signal.aborted) this.notes.push(note);
     else await this.attempt(note, () => this.access.sql.once(statement));
   }
 
-  doing(what: string | null): void {
-    this.options.onProgress({ host: null, service: null, activity: what });
+  doing(activity: string | null): void {
+    this.options.onProgress({ host: null, service: null, activity });
   }
 
   plan(steps: readonly { readonly title: string; readonly reason: string }[]): void {
@@ -146,10 +153,10 @@ export class BackupOrRestoreRun {
       return true;
     } catch (error) {
       if (!(error instanceof DeployError) || !FAILS_ONE_STEP.test(error.problem.code)) throw error;
+
       const { problem } = error;
-      this.addResults(
-        items.map(one => ({ ...one, kind: problem.code === 'E_ROWS_LOST' ? 'lost' : 'failed', problem })),
-      );
+      const kind = problem.code === 'E_ROWS_LOST' ? 'lost' : 'failed';
+      this.addResults(items.map(item => ({ ...item, kind, problem })));
       return false;
     }
   }
@@ -165,6 +172,7 @@ export class BackupOrRestoreRun {
     } catch (error) {
       if (!(error instanceof DeployError) || this.options.signal.aborted) throw error;
       if (error.problem.code === 'E_LOCK_LOST') throw error;
+
       this.notes.push(`${note} ${error.problem.message}`);
       return false;
     }
@@ -175,13 +183,16 @@ export class BackupOrRestoreRun {
     const { access, options, polling } = this;
     const { settings, sql, bucket } = access;
     const { mode, externalBackups, desired, signal } = options;
+
     // Skip the write test for a restore: it needs no write access, and has already read from the bucket.
     if (mode !== 'restore') await access.tryBucket();
+
     const repository = repositoryName(externalBackups?.cluster ?? desired.cluster.cluster);
     const runUnderLock = <T>(work: () => Promise<T>): Promise<T> => access.underLock(work);
     await runUnderLock(() => recreateRepository(sql, repository, settings, bucket.isByPath));
     if (externalBackups !== undefined) this.#foreignRepositoryName = repository;
-    return { sql, repository, polling, signal, runUnderLock, reportActivity: what => this.doing(what) };
+
+    return { sql, repository, polling, signal, runUnderLock, reportActivity: activity => this.doing(activity) };
   }
 
   /** Returns the backups in the bucket, the newest first; those of other clusters are marked. */

@@ -30,14 +30,14 @@ export function openBackupBucket(
   { connections }: Pick<ClusterMachines, 'connections'>,
   { cluster, timeouts }: Pick<ClusterJson, 'cluster' | 'timeouts'>,
   settings: VolumeSettings,
-  patience: Pick<BucketClientOptions, 'retryPausesMs' | 'signal'> = {},
+  retryOptions: Pick<BucketClientOptions, 'retryPausesMs' | 'signal'> = {},
 ): BackupBucket {
   const machineRoutes = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
   const beforeChange = () => connections.confirmChange();
-  return new BackupBucket(
-    new BucketClient(settings, { machineRoutes, beforeChange, timeoutMs: timeouts.query * 1000, ...patience }),
-    cluster,
-  );
+  const timeoutMs = timeouts.query * 1000;
+
+  const client = new BucketClient(settings, { machineRoutes, beforeChange, timeoutMs, ...retryOptions });
+  return new BackupBucket(client, cluster);
 }
 
 /** Reports late or flawed backups. Reads the bucket, because the machines keep no record of backups. */
@@ -47,28 +47,34 @@ export async function checkBackupStatus(
 ): Promise<Pick<RunState, 'advice' | 'findings' | 'backups'>> {
   const { backup } = cluster;
   if (backup === undefined) return { advice: [], findings: [] };
+
   try {
     const settings = volumeSettings(backup, service_secrets);
-    if (settings.secrets === null) throw withoutKeys(Object.values(backup.secrets));
-    const found = await openBackupBucket(machines, cluster, settings).backups();
-    const { goodBackups, flawedNewest } = backupHealth(await owned(found, machines), backup.databases);
-    const all = goodBackups.map(one => ({
-      name: one.name,
-      startedAt: backupStartTime(one),
-      passedTestRestore: one.proven,
+    if (settings.secrets === null) throw missingKeysError(Object.values(backup.secrets));
+
+    const backupsInBucket = await openBackupBucket(machines, cluster, settings).backups();
+    const markedBackups = await markForeignBackups(backupsInBucket, machines);
+    const { goodBackups, flawedNewest } = backupHealth(markedBackups, backup.databases);
+    const backupTimes = goodBackups.map(goodBackup => ({
+      name: goodBackup.name,
+      startedAt: backupStartTime(goodBackup),
+      passedTestRestore: goodBackup.proven,
     }));
+
     const now = new Date();
     // Do not report a missing test restore for a shared-data cluster. StarRocks restores such a cluster only as a
     // whole, so no sample can be tested.
-    const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
+    const appliesToCluster = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
       ...(flawedNewest === null ? [] : [flawWarning(flawedNewest, goodBackups)]),
-      ...lateBackupDeviations(backup, all, now).filter(isDue),
+      ...lateBackupDeviations(backup, backupTimes, now).filter(appliesToCluster),
     ];
-    const backups = newestBackups(all, now);
+
+    const backups = newestBackups(backupTimes, now);
     return { backups, advice: [describeBackupAge(backups)], findings };
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
+
     const { message, hint } = error.problem;
     const backups = { known: false, reason: message } as const;
     // An unreadable bucket is a finding in an unattended drift check, where silence would look like health. Otherwise
@@ -79,22 +85,26 @@ export async function checkBackupStatus(
   }
 }
 
-function flawWarning({ backup, flaw }: NonNullable<BackupHealth['flawedNewest']>, good: readonly Backup[]): Deviation {
+function flawWarning(
+  { backup, flaw }: NonNullable<BackupHealth['flawedNewest']>,
+  goodBackups: readonly Backup[],
+): Deviation {
   const warning = incompleteBackupWarning(backup.name, flaw);
   const hint = `The backup is usable, but retention never deletes a complete backup for it. ${quoteCommand('backup')} makes another one.`;
-  return good.includes(backup) ? { ...warning, hint } : warning;
+  return goodBackups.includes(backup) ? { ...warning, hint } : warning;
 }
 
-async function owned(all: readonly Backup[], machines: ClusterMachines): Promise<Backup[]> {
-  if (all.length === 0) return [];
+async function markForeignBackups(backups: readonly Backup[], machines: ClusterMachines): Promise<Backup[]> {
+  if (backups.length === 0) return [];
+
   const rows = await machines.liveCluster.readRows({ hosts: {}, cluster: unknownWithReason('not asked yet') });
-  const cluster = rows.known
+  const identity = rows.known
     ? clusterIdentity(rows.value.frontends, {})
     : clusterIdentity(null, await machines.observeMachines());
-  return markBackupsOfOtherClusters(all, cluster);
+  return markBackupsOfOtherClusters(backups, identity);
 }
 
-const withoutKeys = (names: readonly string[]): DeployError =>
+const missingKeysError = (names: readonly string[]): DeployError =>
   new DeployError({
     code: 'E_SECRET_MISSING',
     message: `This run does not have the keys of the bucket in ${names.join(' and ')}.`,

@@ -29,48 +29,61 @@ interface BackupFaults {
 
 /**
  * Finds the files of a backup that are missing from the bucket or have changed.
- * @param wanted the tables to check, by database; null for a whole database
+ * @param tablesByDatabase the tables to check; null for a whole database
  */
 async function findFaults(
   run: BackupOrRestoreRun,
   backup: BackupManifest,
-  wanted: ReadonlyMap<string, readonly string[] | null>,
+  tablesByDatabase: ReadonlyMap<string, readonly string[] | null>,
 ): Promise<BackupFaults> {
   const { bucket } = run.access;
   run.doing(`checking the files of the backup ${backup.name}`);
-  const gate = new Semaphore(PARALLEL_LISTINGS);
-  const check = async (database: string, tables: readonly string[] | null): Promise<BackupFaults> => {
+
+  const checkDatabase = async (database: string, tables: readonly string[] | null): Promise<BackupFaults> => {
     const { snapshot = '', files } = backup.databases[database] ?? {};
     if (files === undefined) return { dataFaults: [], recordFaults: [] };
+
     const { losses, unreadListParts } = await checkSnapshotFiles(
       { bucket, backupName: backup.name, snapshotName: snapshot },
       files,
       tables,
     );
-    const data = losses.map(loss => ({ of: loss.table === null ? database : `${database}.${loss.table}`, loss }));
-    return {
-      dataFaults: data.map(({ of, loss }) => ({ tableOrDatabase: of, why: lossText(of, loss) })),
-      recordFaults: unreadListParts.length === 0 ? [] : [unreadListText(database)],
-    };
+
+    const dataFaults = losses.map(loss => {
+      const tableOrDatabase = loss.table === null ? database : `${database}.${loss.table}`;
+      return { tableOrDatabase, why: lossText(tableOrDatabase, loss) };
+    });
+    return { dataFaults, recordFaults: unreadListParts.length === 0 ? [] : [unreadListText(database)] };
   };
-  const all = await Promise.all([...wanted].map(([database, tables]) => gate.run(() => check(database, tables))));
+
+  const listings = new Semaphore(PARALLEL_LISTINGS);
+  const faultsOfDatabases = await Promise.all(
+    [...tablesByDatabase].map(([database, tables]) => listings.run(() => checkDatabase(database, tables))),
+  );
+  const folderFaults = await checkBackupFolder(bucket, backup);
+
   return {
-    dataFaults: all.flatMap(({ dataFaults }) => dataFaults),
-    recordFaults: [...all.flatMap(({ recordFaults }) => recordFaults), ...(await checkBackupFolder(bucket, backup))],
+    dataFaults: faultsOfDatabases.flatMap(({ dataFaults }) => dataFaults),
+    recordFaults: [...faultsOfDatabases.flatMap(({ recordFaults }) => recordFaults), ...folderFaults],
   };
 }
 
 const unreadListText = (database: string): string => `the list of the files of ${database} cannot be read`;
 
-const lossText = (of: string, { count, first }: MissingOrChangedFiles): string =>
-  count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
+const lossText = (tableOrDatabase: string, { count, first }: MissingOrChangedFiles): string =>
+  count === 1 ? `in ${tableOrDatabase}, ${first}` : `in ${tableOrDatabase}, ${first}, and ${count - 1} more`;
 
 function faultsText({ dataFaults, recordFaults }: BackupFaults): string | null {
-  const [first, ...rest] = [...dataFaults.map(({ why }) => why), ...recordFaults];
-  if (first === undefined) return null;
-  const more = [...new Set(dataFaults.slice(1).map(({ tableOrDatabase }) => tableOrDatabase))];
-  if (more.length > 0) return `${first}; ${abbreviateList(more, 3)} ${more.length === 1 ? 'lacks' : 'lack'} files too`;
-  return rest.length === 0 ? first : `${first}, beside ${plural(rest.length, 'other fault')}`;
+  const [firstFault, ...otherFaults] = [...dataFaults.map(({ why }) => why), ...recordFaults];
+  if (firstFault === undefined) return null;
+
+  const otherNames = [...new Set(dataFaults.slice(1).map(({ tableOrDatabase }) => tableOrDatabase))];
+  if (otherNames.length > 0) {
+    const verb = otherNames.length === 1 ? 'lacks' : 'lack';
+    return `${firstFault}; ${abbreviateList(otherNames, 3)} ${verb} files too`;
+  }
+
+  return otherFaults.length === 0 ? firstFault : `${firstFault}, beside ${plural(otherFaults.length, 'other fault')}`;
 }
 
 /**
@@ -79,21 +92,29 @@ function faultsText({ dataFaults, recordFaults }: BackupFaults): string | null {
  * @returns the backup with its current damage
  */
 export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup): Promise<Backup> {
-  const { damaged: before, ...sound } = backup;
+  const { damaged: knownDamage, ...soundBackup } = backup;
   const { name, databases, objects } = backup;
-  if (objects === undefined || before?.by === 'restore') return backup;
+  if (objects === undefined || knownDamage?.by === 'restore') return backup;
+
   const { bucket } = run.access;
-  const why = faultsText(await findFaults(run, backup, new Map(Object.keys(databases).map(one => [one, null]))));
+  const wholeDatabases = new Map(Object.keys(databases).map(database => [database, null]));
+  const why = faultsText(await findFaults(run, backup, wholeDatabases));
+
   if (why === null) {
-    if (before?.by !== 'check') return sound;
-    await bucket.remove(`${name}/${BACKUP_FILE_NAMES.damaged}`);
-    run.advice.push(`The backup ${name} has all its files again.`);
-    return sound;
+    if (knownDamage?.by === 'check') {
+      await bucket.remove(`${name}/${BACKUP_FILE_NAMES.damaged}`);
+      run.advice.push(`The backup ${name} has all its files again.`);
+    }
+    return soundBackup;
   }
+
   const damaged = { why, by: 'check' } as const;
   // Report no damage if the manifest is gone: another run has deleted the backup during the check.
-  if ((await bucket.manifestOf(name)).manifest === null) return { ...backup, damaged };
-  if (why !== before?.why || before.by !== 'check') {
+  const { manifest } = await bucket.manifestOf(name);
+  if (manifest === null) return { ...backup, damaged };
+
+  const isNewDamage = why !== knownDamage?.why || knownDamage.by !== 'check';
+  if (isNewDamage) {
     const hint = `Retention keeps older backups in place of the damaged backup. ${LIFECYCLE_HINT}`;
     const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
     run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
@@ -109,9 +130,11 @@ function findFaultsOfPlan(
   backup: Backup,
   plans: readonly RestorePlan[],
 ): Promise<BackupFaults> {
-  const tablesOf = ({ sourceDatabase, tables }: RestorePlan): string[] | null =>
-    tables.length === backup.databases[sourceDatabase]?.tables.length ? null : tables.map(table => table.nameInBackup);
-  return findFaults(run, backup, new Map(plans.map(one => [one.sourceDatabase, tablesOf(one)])));
+  const tablesToCheck = ({ sourceDatabase, tables }: RestorePlan): string[] | null => {
+    const hasEveryTable = tables.length === backup.databases[sourceDatabase]?.tables.length;
+    return hasEveryTable ? null : tables.map(table => table.nameInBackup);
+  };
+  return findFaults(run, backup, new Map(plans.map(plan => [plan.sourceDatabase, tablesToCheck(plan)])));
 }
 
 /** For how many damaged databases a refusal names another backup. */
@@ -131,19 +154,23 @@ export async function checkBackupFilesBeforeRestore(
   const { name, damaged } = backup;
   const faults = await findFaultsOfPlan(run, backup, plans);
   const why = faultsText(faults);
-  if (why !== null && (damaged === undefined || damaged.by === 'manifest'))
-    await writeDamageMark(run, name, { why, by: 'check' });
   if (why === null) return backup;
-  const lost = plans.filter(({ sourceDatabase }) =>
+
+  const lacksDamageMark = damaged === undefined || damaged.by === 'manifest';
+  if (lacksDamageMark) await writeDamageMark(run, name, { why, by: 'check' });
+
+  const lostPlans = plans.filter(({ sourceDatabase }) =>
     faults.dataFaults.some(({ tableOrDatabase }) => tableOrDatabase.split('.')[0] === sourceDatabase),
   );
-  if (lost.length > 0) {
+  if (lostPlans.length > 0) {
     const catalog = { backups: await run.backups(), externalSource: run.options.externalBackups };
-    const hints = lost.slice(0, MAX_HINTS).map(plan => lostDataHint(catalog, backup, restoredPartName(plan)));
+    const hints = lostPlans.slice(0, MAX_HINTS).map(plan => lostDataHint(catalog, backup, restoredPartName(plan)));
     const hint = [...hints, LIFECYCLE_HINT].join(' ');
     throw new DeployError({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
   }
+
   if (damaged !== undefined) return backup;
+
   const message = `${damagedBackupText(name, why)} ${LIFECYCLE_HINT}`;
   run.addResults([{ item: 'backup', name, kind: 'damaged', message }]);
   return { ...backup, damaged: { why, by: 'check' } };
@@ -164,6 +191,7 @@ export async function checkBackupFilesAfterRestore(
     dataFaults,
     recordFaults: recordFaults.filter(fault => fault === unreadListText(plan.sourceDatabase)),
   });
+
   if (why !== null && backup.damaged?.by !== 'restore') await writeDamageMark(run, backup.name, { why, by: 'check' });
   return dataFaults.length === 0 ? why : `the bucket has lost files during the restore (${why})`;
 }
@@ -177,7 +205,8 @@ export const markBackupDamaged = (run: BackupOrRestoreRun, name: string, why: st
 
 async function writeDamageMark(run: BackupOrRestoreRun, name: string, damage: BackupDamage): Promise<void> {
   const note = `The bucket does not know yet that the backup ${name} is damaged.`;
-  if (await writeMark(run, `${name}/${BACKUP_FILE_NAMES.damaged}`, damage, note)) await publishBackupMetrics(run);
+  const isWritten = await writeMark(run, `${name}/${BACKUP_FILE_NAMES.damaged}`, damage, note);
+  if (isWritten) await publishBackupMetrics(run);
 }
 
 /**
@@ -190,12 +219,16 @@ export async function markBackupProven(
   results: readonly ItemResult[],
   values: readonly string[] = [],
 ): Promise<void> {
-  const rows = Object.fromEntries(results.flatMap(one => ('rows' in one ? [[one.name, one.rows]] : [])));
+  const rows = Object.fromEntries(results.flatMap(result => ('rows' in result ? [[result.name, result.rows]] : [])));
   const note = 'The bucket does not know yet that this backup has passed a test restore.';
   await writeMark(run, `${name}/${BACKUP_FILE_NAMES.proof}`, { rows, values }, note);
 }
 
 /** @returns whether the object was written. If the bucket refuses, the report gets `note` */
-const writeMark = async (run: BackupOrRestoreRun, object: string, content: object, note: string): Promise<boolean> =>
-  run.writesToBucket &&
-  run.attempt(note, () => run.access.bucket.writeJson(object, { format: 1, at: new Date().toISOString(), ...content }));
+async function writeMark(run: BackupOrRestoreRun, objectName: string, content: object, note: string): Promise<boolean> {
+  if (!run.writesToBucket) return false;
+
+  return run.attempt(note, () =>
+    run.access.bucket.writeJson(objectName, { format: 1, at: new Date().toISOString(), ...content }),
+  );
+}

@@ -22,41 +22,51 @@ import {
 export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConclusion> {
   const { access, options, notes } = run;
   const { sql, settings } = access;
+
   let newest = await newestClusterSnapshot(sql, settings);
   run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
-  const before = await run.backups();
+  const earlierBackups = await run.backups();
   if (options.dryRun) return { headline: `StarRocks would keep a snapshot of the cluster in ${settings.location}` };
+
   await access.tryBucket();
   await run.step([{ item: 'backup', name: 'the snapshot of the cluster' }], async () => {
     await access.underLock(() => enableWithCurrentKeys(run));
+
     newest = await newestClusterSnapshot(sql, settings);
     if (newest !== null) {
       const name = backupName(newest.createdAt);
-      if (before.every(one => one.name !== name))
+      const isRecorded = earlierBackups.some(backup => backup.name === name);
+      if (!isRecorded)
         await finalizeBackup(run, { name, repository: '', missing: [], cluster_snapshot: newest.path }, new Map());
-      await deleteOlderSnapshotRecords(run, before, name);
+      await deleteOlderSnapshotRecords(run, earlierBackups, name);
     }
+
     // This comes last: the record above names the snapshot that a restore would need now.
     await assertClusterSnapshotsWork(sql);
     if (newest !== null) return `as of ${utcMinuteText(newest.createdAt)}`;
+
     notes.push('StarRocks makes the first snapshot within half an hour. Run this again then.');
     return 'switched on, without a snapshot yet';
   });
+
   notes.push(SNAPSHOT_LIMITS_NOTE);
   await publishBackupMetrics(run);
-  return {
-    headline: `StarRocks ${newest === null ? 'has yet to make' : 'keeps'} a snapshot of the cluster in ${settings.location}`,
-  };
+
+  const verb = newest === null ? 'has yet to make' : 'keeps';
+  return { headline: `StarRocks ${verb} a snapshot of the cluster in ${settings.location}` };
 }
 
 /** Deletes the records of older cluster snapshots, because StarRocks keeps only the newest snapshot. */
 async function deleteOlderSnapshotRecords(
   { access: { bucket } }: BackupOrRestoreRun,
-  before: readonly Backup[],
-  newest: string,
+  backups: readonly Backup[],
+  newestName: string,
 ): Promise<void> {
-  for (const one of before)
-    if (one.cluster_snapshot !== undefined && one.name !== newest && one.foreign !== true) await bucket.retire(one);
+  for (const backup of backups) {
+    const isOlderSnapshot = backup.cluster_snapshot !== undefined && backup.name !== newestName;
+    if (isOlderSnapshot && backup.foreign !== true) await bucket.retire(backup);
+  }
+
   await bucket.deleteRetired();
 }
 
@@ -69,10 +79,12 @@ async function enableWithCurrentKeys({
   options,
   notes,
 }: BackupOrRestoreRun): Promise<void> {
-  const isOutdated = (await readStorageVolume(sql, settings))?.keys_of_run === 'outdated';
+  const volume = await readStorageVolume(sql, settings);
+  const isOutdated = volume?.keys_of_run === 'outdated';
   await enableClusterSnapshots(sql, { ...settings, isOutdated }, bucket.isByPath);
-  if (isOutdated)
-    notes.push(
-      `${describeOutdatedSecrets(bucketKeyVariables(options.desired.cluster))} ${adviceForOutdatedSecrets('deploy').hint}`,
-    );
+
+  if (isOutdated) {
+    const keyVariables = bucketKeyVariables(options.desired.cluster);
+    notes.push(`${describeOutdatedSecrets(keyVariables)} ${adviceForOutdatedSecrets('deploy').hint}`);
+  }
 }

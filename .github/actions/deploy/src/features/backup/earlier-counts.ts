@@ -16,15 +16,18 @@ export async function readEarlierCounts(
   bucket: BackupBucket,
   backups: readonly Backup[],
 ): Promise<ReadonlyMap<string, EarlierCounts>> {
-  const found = new Map<string, EarlierCounts>();
-  for (const backup of backups.filter(one => one.foreign !== true)) {
-    const databases = Object.entries(backup.databases).filter(([name]) => !found.has(name));
-    if (databases.length === 0) continue;
+  const ownBackups = backups.filter(backup => backup.foreign !== true);
+
+  const countsByDatabase = new Map<string, EarlierCounts>();
+  for (const backup of ownBackups) {
+    const unseenDatabases = Object.entries(backup.databases).filter(([name]) => !countsByDatabase.has(name));
+    if (unseenDatabases.length === 0) continue;
+
     const counts = backup.damaged === undefined ? await bucket.rowCountsOf(backup) : null;
-    for (const [name, { as_of, schemas = {} }] of databases)
-      found.set(name, { as_of, schemas, rowCounts: counts?.get(name) ?? {} });
+    for (const [name, { as_of, schemas = {} }] of unseenDatabases)
+      countsByDatabase.set(name, { as_of, schemas, rowCounts: counts?.get(name) ?? {} });
   }
-  return found;
+  return countsByDatabase;
 }
 
 /**
@@ -34,14 +37,20 @@ export async function readEarlierCounts(
 export function rowsOfUnchanged(
   earlier: EarlierCounts,
   schemas: Readonly<Record<string, TableSchema>>,
-): (table: string, name: string, partition: LivePartition) => number | undefined {
+): (table: string, partitionName: string, partition: LivePartition) => number | undefined {
   const copiedAt = Date.parse(earlier.as_of);
-  return (table, name, partition) => {
-    const count = earlier.rowCounts[table]?.[name];
+
+  return (table, partitionName, partition) => {
+    const count = earlier.rowCounts[table]?.[partitionName];
     if (!Array.isArray(count) || !isRowCountStillValid(partition, count)) return undefined;
+
     // Dropping a key column merges rows, and keeps the version.
-    if (schemas[table] === undefined || `${schemas[table]}` !== `${earlier.schemas?.[table]}`) return undefined;
+    const hasSameSchema = schemas[table] !== undefined && `${schemas[table]}` === `${earlier.schemas?.[table]}`;
+    if (!hasSameSchema) return undefined;
+
     // A cluster that was recovered from older metadata gives the same version to other rows.
-    return Date.parse(`${partition.writtenAt.replace(' ', 'T')}+08:00`) <= copiedAt ? count[1] : undefined;
+    const writtenAt = Date.parse(`${partition.writtenAt.replace(' ', 'T')}+08:00`);
+    const [, rows] = count;
+    return writtenAt <= copiedAt ? rows : undefined;
   };
 }

@@ -55,44 +55,50 @@ export async function examineRestoredTables(
 ): Promise<ExaminedTables> {
   const { sql, bucket } = run.access;
   run.doing(`comparing ${plan.targetDatabase} with the backup`);
+
   const info = await readSnapshotInfo(bucket, plan.snapshot);
-  const saved = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), rowCountsByDatabase);
-  const names = [...saved.keys()];
-  const live = await resultOrSqlFailure(readLiveTables(sql, plan.targetDatabase, names));
-  if (live instanceof SqlFailure) {
-    const failed = notCompared(`its partitions could not be read (${sqlRefusalReason(live)})`);
-    const comparisons = new Map(names.map(name => [name, failed]));
+  const savedTables = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), rowCountsByDatabase);
+  const names = [...savedTables.keys()];
+
+  const liveTables = await resultOrSqlFailure(readLiveTables(sql, plan.targetDatabase, names));
+  if (liveTables instanceof SqlFailure) {
+    const comparison = notCompared(`its partitions could not be read (${sqlRefusalReason(liveTables)})`);
     return {
-      comparisonsByTable: comparisons,
+      comparisonsByTable: new Map(names.map(name => [name, comparison])),
       digests: null,
       mayCompareLater: true,
       ...(await suspendExpiry(sql, plan.targetDatabase, names)),
     };
   }
-  const intact = new Map<string, LiveTable>();
-  for (const [name, one] of saved) {
-    const table = live.get(name);
-    if (table !== undefined && isAsRestored(table, one, evidence)) intact.set(name, table);
+
+  const intactTables = new Map<string, LiveTable>();
+  for (const [name, savedTable] of savedTables) {
+    const table = liveTables.get(name);
+    if (table !== undefined && isAsRestored(table, savedTable, evidence)) intactTables.set(name, table);
   }
-  const expiry = await suspendExpiry(sql, plan.targetDatabase, [...intact.keys()]);
-  const partitions = new Map([...intact].map(([name, table]) => [name, table.partitions]));
-  const { counts, failuresByTable } = await countPartitionRows(sql, plan.targetDatabase, [...intact.keys()], {
+  const expiry = await suspendExpiry(sql, plan.targetDatabase, [...intactTables.keys()]);
+
+  const partitions = new Map([...intactTables].map(([name, table]) => [name, table.partitions]));
+  const { counts, failuresByTable } = await countPartitionRows(sql, plan.targetDatabase, [...intactTables.keys()], {
     partitions,
     bytes: backup.databases[plan.sourceDatabase]?.files?.bytes,
   });
-  const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failuresByTable))];
+  const rowCounts = new Map(Object.entries(counts));
+  const countFailures = new Map(Object.entries(failuresByTable));
+
   const loss = await checkBackupFilesAfterRestore(run, backup, plan);
   const doubt = loss === null ? {} : { whyCountsProveNothing: loss };
-  const compared = [...saved].map(([name, one]): [string, TableComparison] => {
-    const table = intact.get(name);
-    if (table === undefined) return [name, notCompared(live.has(name) ? CHANGED_SINCE : 'somebody has dropped it')];
-    return [
-      name,
-      compareTable({ ...one, ...doubt }, table, { counts: counted.get(name) ?? {}, failure: failed.get(name) }),
-    ];
+
+  const comparisons = [...savedTables].map(([name, savedTable]): [string, TableComparison] => {
+    const table = intactTables.get(name);
+    if (table === undefined)
+      return [name, notCompared(liveTables.has(name) ? CHANGED_SINCE : 'somebody has dropped it')];
+
+    const counted = { counts: rowCounts.get(name) ?? {}, failure: countFailures.get(name) };
+    return [name, compareTable({ ...savedTable, ...doubt }, table, counted)];
   });
-  const digests = Object.fromEntries([...intact].map(([name, table]) => [name, tableDigest(table)]));
-  return { comparisonsByTable: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };
+  const digests = Object.fromEntries([...intactTables].map(([name, table]) => [name, tableDigest(table)]));
+  return { comparisonsByTable: new Map(comparisons), digests, mayCompareLater: countFailures.size > 0, ...expiry };
 }
 
 const CHANGED_SINCE =
@@ -104,13 +110,15 @@ async function suspendExpiry(
   database: string,
   tables: readonly string[],
 ): Promise<Pick<ExaminedTables, 'suspendedExpiriesByTable' | 'rejectedExpiryChanges'>> {
-  const suspendedExpiries = new Map<string, PartitionExpiry>();
+  const suspendedExpiriesByTable = new Map<string, PartitionExpiry>();
   const rejectedExpiryChanges: RejectedSqlChange[] = [];
+
   for (const table of tables) {
     const expiry = await readPartitionExpiry(sql, { database, table });
-    const refused = await executeSqlChanges(sql, changesToDisablePartitionExpiry({ database, table }, expiry));
-    if (refused.length === 0) suspendedExpiries.set(table, expiry);
-    rejectedExpiryChanges.push(...refused);
+    const rejections = await executeSqlChanges(sql, changesToDisablePartitionExpiry({ database, table }, expiry));
+    if (rejections.length === 0) suspendedExpiriesByTable.set(table, expiry);
+    rejectedExpiryChanges.push(...rejections);
   }
-  return { suspendedExpiriesByTable: suspendedExpiries, rejectedExpiryChanges };
+
+  return { suspendedExpiriesByTable, rejectedExpiryChanges };
 }

@@ -20,23 +20,29 @@ import {
 /** Returns the backups in the bucket, the newest first. One machine must be reachable, but StarRocks need not run. */
 export async function listBackups(input: RunInput, env: ProcessEnvironment): Promise<Backup[]> {
   const options = await prepareRunWithoutSql(input, env);
-  const connected = new BackupConnections(options);
+  const connections = new BackupConnections(options);
+
   try {
-    await connected.connect();
-    const all = await connected.bucket.backups();
+    await connections.connect();
+    const backups = await connections.bucket.backups();
+
     // Mark backups that another cluster made, unless the user has explicitly asked for another cluster's backups.
-    return options.externalBackups === undefined ? markBackupsOfOtherClusters(all, connected.cluster.identity) : all;
+    if (options.externalBackups !== undefined) return backups;
+    return markBackupsOfOtherClusters(backups, connections.cluster.identity);
   } finally {
-    await connected.close();
+    await connections.close();
   }
 }
 
 /** Returns a line for each backup with its start time, name and contents, followed by remarks such as damage. */
 export function backupListText(backups: readonly Backup[]): string {
   if (backups.length === 0) return `The bucket has no backup of this cluster. ${quoteCommand('backup')} makes one.`;
-  return backups
-    .flatMap(one => [backupLine(one), ...remarks(one).flatMap(text => wrapText(escapeControlCharacters(text), 2))])
-    .join('\n');
+
+  const lines = backups.flatMap(backup => [
+    backupLine(backup),
+    ...backupRemarks(backup).flatMap(remark => wrapText(escapeControlCharacters(remark), 2)),
+  ]);
+  return lines.join('\n');
 }
 
 const MAX_LISTED_DATABASES = 8;
@@ -46,48 +52,53 @@ const MAX_LISTED_DATABASES = 8;
  * @param from the value of `--from`; '' for the newest
  */
 export function backupContentsText(backups: readonly Backup[], from: string): string {
-  const newest = backups.find(one => one.foreign !== true) ?? backups[0];
+  const newest = backups.find(backup => backup.foreign !== true) ?? backups[0];
   const [named] = backupsNamedBy(from.replace(/.*\//, ''), backups);
-  const chosen = named ?? (/^$|\//.test(from) ? newest : undefined);
+  const isEmptyOrLocation = /^$|\//.test(from);
+  const chosen = named ?? (isEmptyOrLocation ? newest : undefined);
   if (chosen === undefined) return backupListText(backups);
+
   const databases = copiedUserDatabases(chosen);
-  const [database = 'sales', { tables = [] } = {}] = databases[0] ?? [];
-  return [
-    backupListText(backups),
+  const lines = [backupListText(backups), '', `${chosen.name} holds:`];
+  for (const [name, { tables }] of databases.slice(0, MAX_LISTED_DATABASES))
+    lines.push(escapeControlCharacters(`  ${name}: ${abbreviateList(tables, 5)}`));
+  if (databases.length > MAX_LISTED_DATABASES)
+    lines.push(`  and ${plural(databases.length - MAX_LISTED_DATABASES, 'more database')}`);
+
+  const [exampleDatabase = 'sales', exampleCopy] = databases[0] ?? [];
+  const exampleTable = `${exampleDatabase}.${exampleCopy?.tables[0] ?? 'orders'}`;
+  lines.push(
     '',
-    `${chosen.name} holds:`,
-    ...databases
-      .slice(0, MAX_LISTED_DATABASES)
-      .map(([name, { tables: all }]) => escapeControlCharacters(`  ${name}: ${abbreviateList(all, 5)}`)),
-    ...(databases.length > MAX_LISTED_DATABASES
-      ? [`  and ${plural(databases.length - MAX_LISTED_DATABASES, 'more database')}`]
-      : []),
-    '',
-    escapeControlCharacters(
-      `To restore a table:     ${spellCommand('restore', `${database}.${tables[0] ?? 'orders'}`)}`,
-    ),
-    escapeControlCharacters(`A database:             ${spellCommand('restore', database)}`),
+    escapeControlCharacters(`To restore a table:     ${spellCommand('restore', exampleTable)}`),
+    escapeControlCharacters(`A database:             ${spellCommand('restore', exampleDatabase)}`),
     `Everything, on an empty cluster:  ${spellCommand('restore all')}`,
-    ...(from === ''
-      ? []
-      : [escapeControlCharacters(`Each with:  ${localCommand('--from', from.includes('/') ? from : chosen.name)}`)]),
-  ].join('\n');
+  );
+  if (from !== '') {
+    const source = from.includes('/') ? from : chosen.name;
+    lines.push(escapeControlCharacters(`Each with:  ${localCommand('--from', source)}`));
+  }
+
+  return lines.join('\n');
 }
 
 function backupLine(backup: Backup): string {
-  const { name, proven, damaged, cluster_snapshot: path } = backup;
-  const holds = `${name}  ${backupContentsSummary(backup)}${proven && damaged === undefined ? ', tested' : ''}`;
-  const text = path === undefined ? holds : `the whole cluster, in ${path}`;
+  const { name, proven, damaged, cluster_snapshot: snapshotPath } = backup;
+  const isTested = proven && damaged === undefined;
+  const summary = `${name}  ${backupContentsSummary(backup)}${isTested ? ', tested' : ''}`;
+  const text = snapshotPath === undefined ? summary : `the whole cluster, in ${snapshotPath}`;
   return escapeControlCharacters(`${utcMinuteText(backupStartTime(backup))}  ${text}`);
 }
 
-function remarks(backup: Backup): string[] {
-  const { damaged, missing, chosen, foreign, cluster_id: id } = backup;
-  const lacking = [...missing, ...(isManifestLost(backup) ? [] : backupGaps(backup))].map(({ what }) => what);
-  return [
-    ...(damaged === undefined ? [] : [`DAMAGED: ${damaged.why}`]),
-    ...(lacking.length === 0 ? [] : [`WITHOUT ${lacking.join(', ')}`]),
-    ...(chosen === undefined ? [] : [`only of ${chosen.join(', ')}`]),
-    ...(foreign === true ? [`of another cluster of this name${id === undefined ? '' : `, with the id ${id}`}`] : []),
-  ];
+function backupRemarks(backup: Backup): string[] {
+  const { damaged, missing, chosen, foreign, cluster_id: clusterId } = backup;
+  const gaps = isManifestLost(backup) ? [] : backupGaps(backup);
+  const lackingNames = [...missing, ...gaps].map(({ what }) => what);
+
+  const remarks: string[] = [];
+  if (damaged !== undefined) remarks.push(`DAMAGED: ${damaged.why}`);
+  if (lackingNames.length > 0) remarks.push(`WITHOUT ${lackingNames.join(', ')}`);
+  if (chosen !== undefined) remarks.push(`only of ${chosen.join(', ')}`);
+  if (foreign === true)
+    remarks.push(`of another cluster of this name${clusterId === undefined ? '' : `, with the id ${clusterId}`}`);
+  return remarks;
 }

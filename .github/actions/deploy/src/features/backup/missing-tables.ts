@@ -21,14 +21,18 @@ export function tablesOwedBy(
   definitions: ClusterDefinitions,
   backups: readonly Backup[],
 ): string[] {
-  const namesIn = (all: readonly TableName[]) => all.filter(one => one.database === name).map(({ table }) => table);
-  const last = backups.find(one => one.foreign !== true && Object.hasOwn(one.databases, name));
-  const missed = (last?.missing ?? []).flatMap(({ what }) =>
+  const namesInDatabase = (objects: readonly TableName[]) =>
+    objects.filter(({ database }) => database === name).map(({ table }) => table);
+
+  const lastBackup = backups.find(backup => backup.foreign !== true && Object.hasOwn(backup.databases, name));
+  const copiedTables = lastBackup?.databases[name]?.tables ?? [];
+  const missedTables = (lastBackup?.missing ?? []).flatMap(({ what }) =>
     what.startsWith(`${name}.`) ? what.slice(name.length + 1) : [],
   );
-  const views = new Set(namesIn(definitions.views));
-  const earlier = [...(last?.databases[name]?.tables ?? []), ...missed].filter(table => !views.has(table));
-  return [...new Set([...tables, ...namesIn(definitions.tables), ...earlier])];
+
+  const views = new Set(namesInDatabase(definitions.views));
+  const earlierTables = [...copiedTables, ...missedTables].filter(table => !views.has(table));
+  return [...new Set([...tables, ...namesInDatabase(definitions.tables), ...earlierTables])];
 }
 
 /**
@@ -38,19 +42,23 @@ export function tablesOwedBy(
  */
 export async function reportMissingTables(
   run: BackupOrRestoreRun,
-  lacking: readonly OmittedTableOrDatabase[],
+  omittedTables: readonly OmittedTableOrDatabase[],
 ): Promise<OmittedTableOrDatabase[]> {
-  const declared = run.options.desired.cluster.backup?.scratch_tables;
-  const scratch = lacking.filter(({ what, why }) => why === REBUILT_MESSAGE && isScratchTable(what, declared));
-  if (scratch.length > 0)
-    run.advice.push(`These scratch tables are not in the backup: ${abbreviateList(namesOf(scratch), 20)}.`);
-  const needed = lacking.filter(one => !scratch.includes(one));
-  const dropped = await findDroppedTables(run, namesOf(needed));
-  if (dropped.size > 0)
+  const scratchPatterns = run.options.desired.cluster.backup?.scratch_tables;
+  const scratchTables = omittedTables.filter(
+    ({ what, why }) => why === REBUILT_MESSAGE && isScratchTable(what, scratchPatterns),
+  );
+  if (scratchTables.length > 0)
+    run.advice.push(`These scratch tables are not in the backup: ${abbreviateList(namesOf(scratchTables), 20)}.`);
+
+  const neededTables = omittedTables.filter(table => !scratchTables.includes(table));
+  const droppedNames = await findDroppedTables(run, namesOf(neededTables));
+  if (droppedNames.size > 0)
     run.advice.push(
-      `These tables were dropped or renamed, and are not in the backup: ${abbreviateList([...dropped], 20)}.`,
+      `These tables were dropped or renamed, and are not in the backup: ${abbreviateList([...droppedNames], 20)}.`,
     );
-  const missing = needed.filter(({ what }) => !dropped.has(what));
+
+  const missing = neededTables.filter(({ what }) => !droppedNames.has(what));
   for (const { what: name, why } of missing) {
     const message = `The table ${name} is not in the backup: ${why}.`;
     const problem = makeProblem({ code: 'E_BACKUP', step: 'backup', message, hint: backupFailureHint(why) });
@@ -63,16 +71,18 @@ const namesOf = (tables: readonly OmittedTableOrDatabase[]): string[] => tables.
 
 async function findDroppedTables(
   { access: { sql }, polling, options }: BackupOrRestoreRun,
-  names: readonly string[],
+  tableNames: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const unseen = new Set(names);
-  for (let look = 0; look < LOOKS_FOR_ABSENT_TABLE && unseen.size > 0; look++) {
+  const unseenTables = new Set(tableNames);
+  const hasSoughtTable = (database: string) => tableNames.some(table => table.startsWith(`${database}.`));
+
+  for (let look = 0; look < LOOKS_FOR_ABSENT_TABLE && unseenTables.size > 0; look++) {
     if (look > 0) await waitForNextPoll(polling, options.signal, BACKUP_INTERRUPTED_PROBLEM);
-    const databases = (await listUserDatabases(sql)).filter(({ name }) =>
-      names.some(one => one.startsWith(`${name}.`)),
-    );
-    for (const database of databases)
-      for (const table of await readDataTableNames(sql, database)) unseen.delete(`${database.name}.${table}`);
+
+    const databases = await listUserDatabases(sql);
+    for (const database of databases.filter(({ name }) => hasSoughtTable(name)))
+      for (const table of await readDataTableNames(sql, database)) unseenTables.delete(`${database.name}.${table}`);
   }
-  return unseen;
+
+  return unseenTables;
 }

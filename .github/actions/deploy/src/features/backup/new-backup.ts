@@ -17,10 +17,11 @@ import {
  * Returns a name for a new backup, made from its start time. If the bucket already has a folder of that name, perhaps
  * from another cluster, the time is advanced by seconds until the name is free.
  */
-export async function unusedBackupName(bucket: BackupBucket, begun: Date): Promise<string> {
-  for (let at = begun.getTime(); ; at += 1000) {
-    const name = backupName(new Date(at));
-    if ((await bucket.names(`${name}/`)).length === 0) return name;
+export async function unusedBackupName(bucket: BackupBucket, startedAt: Date): Promise<string> {
+  for (let timeMs = startedAt.getTime(); ; timeMs += 1000) {
+    const name = backupName(new Date(timeMs));
+    const objectNames = await bucket.names(`${name}/`);
+    if (objectNames.length === 0) return name;
   }
 }
 
@@ -47,55 +48,61 @@ const NO_DATA_FILE = 'a partition has no data file, and changed before its rows 
  */
 export async function finalizeBackup(
   run: BackupOrRestoreRun,
-  about: ManifestFields,
+  fields: ManifestFields,
   copies: ReadonlyMap<string, CopiedDatabase & { readonly rowCounts: RowCounts }>,
 ): Promise<Backup> {
   const { bucket, settings, cluster } = run.access;
-  const { name } = about;
+  const { name } = fields;
+
   const databases: [string, CopiedDatabase][] = [];
-  for (const [
-    database,
-    { snapshot, timestamp, as_of, tables, schemas = {}, uncounted: failures, rowCounts, offsets },
-  ] of copies) {
+  for (const [database, copy] of copies) {
+    const { snapshot, timestamp, as_of, tables, schemas = {}, rowCounts, offsets } = copy;
     run.doing(`listing the files of ${database}`);
-    const doubted = new Set<string>();
+
+    const doubtedTables = new Set<string>();
     const files = await recordSnapshotFiles({ bucket, backupName: name, snapshotName: snapshot }, rowCounts, table =>
-      doubted.add(table),
+      doubtedTables.add(table),
     );
-    const uncounted = { ...Object.fromEntries([...doubted].map(table => [table, NO_DATA_FILE])), ...failures };
-    for (const table of doubted) {
+    for (const table of doubtedTables) {
       const message = `The backup may lack rows of ${database}.${table}: ${NO_DATA_FILE}. Back up again.`;
       run.addResults([{ item: 'table', name: `${database}.${table}`, kind: 'not-compared', message }]);
     }
+
+    const doubtsByTable = Object.fromEntries([...doubtedTables].map(table => [table, NO_DATA_FILE]));
+    const uncounted = { ...doubtsByTable, ...copy.uncounted };
     databases.push([
       database,
       { snapshot, timestamp, as_of, tables, schemas, uncounted, files, ...(offsets && { offsets }) },
     ]);
   }
+
   run.doing('writing the manifest');
-  const counts = Object.fromEntries([...copies].map(([database, { rowCounts: rows }]) => [database, rows]));
-  await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, counts);
+  const rowCountsByDatabase = Object.fromEntries([...copies].map(([database, { rowCounts }]) => [database, rowCounts]));
+  await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, rowCountsByDatabase);
+
   const written = await bucket.objectsAsWritten(`${name}/`);
-  const objects = written.filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);
+  const objects = written.filter(object => !WRITTEN_LATER.includes(object.name) && object.size > 0);
   const manifest: BackupManifest = {
     format: MANIFEST_FORMAT_VERSION,
     cluster: run.options.desired.cluster.cluster,
     cluster_id: cluster.identity.id ?? '',
     release: cluster.release,
-    ...about,
+    ...fields,
     databases: Object.fromEntries(databases),
     objects,
   };
-  const hasDefinitions = about.cluster_snapshot === undefined;
+  const hasDefinitions = fields.cluster_snapshot === undefined;
   const summary = hasDefinitions && summarizeDefinitions(manifest, await bucket.definitionsOf(manifest));
   await bucket.writeManifest({ ...manifest, ...summary });
-  const found = (await run.backups()).find(one => one.name === name && one.cluster_id === manifest.cluster_id);
-  if (found === undefined) {
+
+  const backups = await run.backups();
+  const listedBackup = backups.find(backup => backup.name === name && backup.cluster_id === manifest.cluster_id);
+  if (listedBackup === undefined) {
     throw new DeployError({
       code: 'E_STORAGE',
       message: `The backup ${name} was written to ${settings.location}, but the bucket does not list it.`,
       hint: 'Do not rely on it. Check that the keys may list this folder, and that the service lists new objects at once.',
     });
   }
-  return checkBackupFiles(run, found);
+  return checkBackupFiles(run, listedBackup);
 }

@@ -22,13 +22,15 @@ interface LoadPause {
 export async function pauseLoadsDuring(
   { desired: { cluster: desired }, onProgress, dryRun }: RunOptions,
   machines: ClusterMachines,
-  known: World,
+  knownWorld: World,
   { databases, work, report }: LoadPause,
 ): Promise<void> {
-  const look = (last: World) => machines.observe(last, { machines: [...machines.lockedHosts], probedHosts: 'all' });
+  const observe = (lastWorld: World) =>
+    machines.observe(lastWorld, { machines: [...machines.lockedHosts], probedHosts: 'all' });
   // A cancelled run still resumes the jobs, in the seconds that it has left.
   const policy = { approved: null, onProgress, signal: new AbortController().signal };
-  let world = await look(withLoadListings(known, {}));
+
+  let world = await observe(withLoadListings(knownWorld, {}));
   if (dryRun) world = await machines.withLoads(world, ['routine load']);
 
   async function carryOut(request: RunRequest): Promise<void> {
@@ -37,12 +39,15 @@ export async function pauseLoadsDuring(
       world = plan.worldAfter;
       return report({ steps: stepReports({ ...newRunState(), plan }) });
     }
+
     const before = world;
     const { world: after, records } = await converge(desired, machines, before, request, policy);
     world = after;
+
+    const isResuming = request.databasesToPause === undefined;
     report({
       steps: stepReports({ ...newRunState(), records }),
-      ...(request.databasesToPause === undefined
+      ...(isResuming
         ? reportHaltedLoads({ desired, before, after, steps: records.map(({ step }) => step) })
         : { notes: unpausedLoadNotes(after, databases) }),
     });
@@ -52,7 +57,7 @@ export async function pauseLoadsDuring(
     if (databases.length > 0) await carryOut({ ...ONLY_LOADS, databasesToPause: databases });
     await work();
   } finally {
-    if (!dryRun) world = await look(world);
+    if (!dryRun) world = await observe(world);
     await carryOut(ONLY_LOADS);
   }
 }

@@ -26,8 +26,8 @@ import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
 import { beginRestore, readRestoreJob, waitForRestore } from './starrocks/restore-job.ts';
 import { resultsOfVersionGaps, versionGapCloser } from './version-gaps.ts';
 
-export const readRestoreRecord = async (connected: BackupAccess): Promise<RestoreRecord> =>
-  newestRestoreRecord(await connected.readRestores(), connected.cluster.identity.id ?? '');
+export const readRestoreRecord = async (access: BackupAccess): Promise<RestoreRecord> =>
+  newestRestoreRecord(await access.readRestores(), access.cluster.identity.id ?? '');
 
 /** The backup that a restore reads, with its definitions and the other backups beside it. */
 interface RestoreSource extends CountedBackup {
@@ -44,10 +44,10 @@ export class DataRestorer {
   readonly #restoredEntries: RecordedRestore[] = [];
   #retryMaySucceed = false;
 
-  constructor(run: BackupOrRestoreRun, source: RestoreSource, jobs: BackupOrRestoreJobContext) {
+  constructor(run: BackupOrRestoreRun, source: RestoreSource, jobContext: BackupOrRestoreJobContext) {
     this.#run = run;
     this.#source = source;
-    this.#jobContext = jobs;
+    this.#jobContext = jobContext;
   }
 
   /** Runs the step, and gives each of its tables a result. @returns whether StarRocks has brought the tables back */
@@ -55,19 +55,20 @@ export class DataRestorer {
     const items = plan.tables.map(
       ({ restoredName }) => ({ item: 'table', name: `${plan.targetDatabase}.${restoredName}` }) as const,
     );
+
     return this.#run.step(items, async () => {
       try {
-        const entry = restoreToResume ?? (await this.#begin(plan));
-        return await this.#compare(plan, entry, await this.#awaitJob(plan, restoreToResume));
+        const entry = restoreToResume ?? (await this.#startJob(plan));
+        const evidence = await this.#awaitJob(plan, restoreToResume);
+        return await this.#compareTables(plan, entry, evidence);
       } catch (error) {
-        this.#retryMaySucceed ||= error instanceof DeployError && error.problem.code === 'E_RESTORE';
-        if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
+        if (!(error instanceof DeployError)) throw error;
+        if (error.problem.code === 'E_RESTORE') this.#retryMaySucceed = true;
+        if (error.problem.code !== 'E_ROWS_LOST') throw error;
+
         const { backup, catalog } = this.#source;
-        await markBackupDamaged(
-          this.#run,
-          backup.name,
-          `StarRocks missed a file of ${plan.sourceDatabase} in a restore`,
-        );
+        const why = `StarRocks missed a file of ${plan.sourceDatabase} in a restore`;
+        await markBackupDamaged(this.#run, backup.name, why);
         throw new DeployError({ ...error.problem, hint: lostDataHint(catalog, backup, restoredPartName(plan)) });
       }
     });
@@ -76,20 +77,25 @@ export class DataRestorer {
   /** Records that the run has come to its end. After a failed step, the next run goes on with the same backup. */
   async finish(): Promise<void> {
     if (this.#retryMaySucceed || this.#restoredEntries.length === 0) return;
-    const entries = this.#restoredEntries.map(({ digests, ...one }) => {
-      const todo = one.todo.filter(work => work !== 'definitions');
+
+    const entries = this.#restoredEntries.map(({ digests, ...entry }) => {
+      const todo = entry.todo.filter(work => work !== 'definitions');
       // Only a later comparison or a swap needs the digests.
-      return { ...one, todo, ...(digests && (todo.length > 0 || one.isCopy) && { digests }) };
+      const needsDigests = todo.length > 0 || entry.isCopy;
+      return { ...entry, todo, ...(digests && needsDigests && { digests }) };
     });
     await this.#recordProgress(entries);
   }
 
-  async #begin(plan: RestorePlan): Promise<RecordedRestore> {
+  async #startJob(plan: RestorePlan): Promise<RecordedRestore> {
     const { backup, savedDefinitions } = this.#source;
     const { cluster } = this.#run.access;
+
     // One RESTORE gives all tables the same number of replicas. Tables that had fewer are reduced afterwards.
-    const most = Math.max(0, ...new Set(restoredTableSettings(savedDefinitions, plan).map(one => one.replicas)));
-    const replicas = Math.min(most, cluster.liveBackendCount) || cluster.defaultReplicaCount;
+    const savedReplicaCounts = new Set(restoredTableSettings(savedDefinitions, plan).map(({ replicas }) => replicas));
+    const mostReplicas = Math.max(0, ...savedReplicaCounts);
+    const replicaCount = Math.min(mostReplicas, cluster.liveBackendCount) || cluster.defaultReplicaCount;
+
     let entry: RecordedRestore = {
       what: restoredPartName(plan),
       into: plan.targetDatabase,
@@ -99,77 +105,94 @@ export class DataRestorer {
       earlierJob: '',
       todo: ['rows', 'definitions'],
     };
-    await beginRestore(plan, { ...this.#jobContext, replicaCount: replicas }, earlierJob => {
+    await beginRestore(plan, { ...this.#jobContext, replicaCount }, earlierJob => {
       entry = { ...entry, earlierJob };
-      return this.#write([entry]);
+      return this.#writeRecord([entry]);
     });
     return entry;
   }
 
-  async #awaitJob(plan: RestorePlan, resumes: RecordedRestore | null): Promise<RestoreEvidence> {
-    if (resumes?.digests !== undefined) return { kind: 'recorded', digestsByTable: resumes.digests };
-    const job =
-      resumes &&
-      jobOfRecordedRestore(resumes, plan.snapshot, await readRestoreJob(this.#jobContext.sql, plan.targetDatabase));
-    if (job?.state === 'finished') return { kind: 'job', job };
-    await waitForRestore(plan, this.#jobContext, versionGapCloser(this.#jobContext.sql, plan));
+  async #awaitJob(plan: RestorePlan, resumed: RecordedRestore | null): Promise<RestoreEvidence> {
+    const { sql } = this.#jobContext;
+    if (resumed?.digests !== undefined) return { kind: 'recorded', digestsByTable: resumed.digests };
+
+    if (resumed !== null) {
+      const lastJob = await readRestoreJob(sql, plan.targetDatabase);
+      const job = jobOfRecordedRestore(resumed, plan.snapshot, lastJob);
+      if (job?.state === 'finished') return { kind: 'job', job };
+    }
+
+    await waitForRestore(plan, this.#jobContext, versionGapCloser(sql, plan));
     return { kind: 'watched' };
   }
 
-  async #compare(plan: RestorePlan, entry: RecordedRestore, evidence: RestoreEvidence): Promise<string> {
-    const [run, { backup, catalog }] = [this.#run, this.#source];
+  async #compareTables(plan: RestorePlan, entry: RecordedRestore, evidence: RestoreEvidence): Promise<string> {
+    const run = this.#run;
     const examined = await examineRestoredTables(run, this.#source, plan, evidence);
     const { comparisonsByTable, digests, mayCompareLater } = examined;
-    const lost = plan.tables.find(({ restoredName }) => comparisonsByTable.get(restoredName)?.kind === 'lost');
-    if (lost !== undefined)
-      await markBackupDamaged(
-        run,
-        backup.name,
-        `${plan.sourceDatabase}.${lost.nameInBackup} came back without all its rows`,
-      );
+
+    const lostTable = plan.tables.find(({ restoredName }) => comparisonsByTable.get(restoredName)?.kind === 'lost');
+    if (lostTable !== undefined) {
+      const why = `${plan.sourceDatabase}.${lostTable.nameInBackup} came back without all its rows`;
+      await markBackupDamaged(run, this.#source.backup.name, why);
+    }
+
+    const results = this.#resultsOfComparisons(plan, examined);
+    const gaps = digests === null ? [] : await resultsOfVersionGaps(plan, this.#jobContext);
+    run.addResults([...results, ...gaps, ...this.#reportSideEffects(plan, examined)]);
+
+    const todo = entry.todo.filter(work => work !== 'rows' || mayCompareLater);
+    const loads = this.#loadsOfCopy(plan);
+    const comparedEntry = {
+      ...entry,
+      ...(loads.length > 0 && { loads }),
+      ...(digests && { digests }),
+      isVerified: results.every(isGoodResult),
+    };
+    await this.#recordProgress([comparedEntry]);
+    this.#restoredEntries.push({ ...comparedEntry, todo });
+
+    return comparisonSummary([...comparisonsByTable.values()]);
+  }
+
+  #resultsOfComparisons(plan: RestorePlan, { comparisonsByTable, mayCompareLater }: ExaminedTables): ItemResult[] {
+    const { backup, catalog } = this.#source;
     const savedNames = new Map(
       plan.tables.map(({ nameInBackup, restoredName }) => [
         `${plan.targetDatabase}.${restoredName}`,
         `${plan.sourceDatabase}.${nameInBackup}`,
       ]),
     );
-    const results = resultsOfTables(
-      new Map([...comparisonsByTable].map(([table, one]) => [`${plan.targetDatabase}.${table}`, one])),
-      {
-        lostRowsHint: name => lostDataHint(catalog, backup, savedNames.get(name) ?? name),
-        notComparedHint: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
-      },
+    const comparisonsByFullName = new Map(
+      [...comparisonsByTable].map(([table, comparison]) => [`${plan.targetDatabase}.${table}`, comparison]),
     );
-    const gaps = digests === null ? [] : await resultsOfVersionGaps(plan, this.#jobContext);
-    run.addResults([...results, ...gaps, ...this.#sideEffects(plan, examined)]);
-    const todo = entry.todo.filter(work => work !== 'rows' || mayCompareLater);
-    const loads = this.#loadsOfCopy(plan);
-    const done = {
-      ...entry,
-      ...(loads.length > 0 && { loads }),
-      ...(digests && { digests }),
-      isVerified: results.every(isGoodResult),
-    };
-    await this.#recordProgress([done]);
-    this.#restoredEntries.push({ ...done, todo });
-    return comparisonSummary([...comparisonsByTable.values()]);
+
+    return resultsOfTables(comparisonsByFullName, {
+      lostRowsHint: name => lostDataHint(catalog, backup, savedNames.get(name) ?? name),
+      notComparedHint: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
+    });
   }
 
   /** Tells how the restored tables differ on purpose: in their expiry, and in the offsets of their routine loads. */
-  #sideEffects(plan: RestorePlan, { suspendedExpiriesByTable, rejectedExpiryChanges }: ExaminedTables): ItemResult[] {
-    const [{ notes }, { savedDefinitions }] = [this.#run, this.#source];
+  #reportSideEffects(plan: RestorePlan, examined: ExaminedTables): ItemResult[] {
+    const { suspendedExpiriesByTable, rejectedExpiryChanges } = examined;
+    const { notes } = this.#run;
+
     // An earlier run may have switched the expiry off already. Then only the backup has the original values.
-    const before = new Map(restoredTableSettings(savedDefinitions, plan).map(({ table, expiry }) => [table, expiry]));
-    for (const [table, expiry] of suspendedExpiriesByTable)
-      notes.push(
-        ...reenablePartitionExpiryHints({ database: plan.targetDatabase, table }, { ...before.get(table), ...expiry }),
-      );
+    const savedSettings = restoredTableSettings(this.#source.savedDefinitions, plan);
+    const savedExpiries = new Map(savedSettings.map(({ table, expiry }) => [table, expiry]));
+    for (const [table, expiry] of suspendedExpiriesByTable) {
+      const originalExpiry = { ...savedExpiries.get(table), ...expiry };
+      notes.push(...reenablePartitionExpiryHints({ database: plan.targetDatabase, table }, originalExpiry));
+    }
+
     for (const load of this.#loadsOfCopy(plan))
       notes.push(
         `The routine load ${load.database}.${load.name} does not write into the copy. ${describeOffsets(load)}`,
       );
+
     const name = `the expiry of partitions in ${plan.targetDatabase}`;
-    return rejectedExpiryChanges.map(one => openResult('differs', name, rejectedSqlChangeMessage(one)));
+    return rejectedExpiryChanges.map(change => openResult('differs', name, rejectedSqlChangeMessage(change)));
   }
 
   /** Returns the routine loads of the tables that come back under other names. */
@@ -182,12 +205,13 @@ export class DataRestorer {
 
   async #recordProgress(entries: readonly RecordedRestore[]): Promise<void> {
     const note = 'The machines have no record of how this restore has ended, so the same command would go on with it.';
-    await this.#run.attempt(note, () => this.#jobContext.runUnderLock(() => this.#write(entries)));
+    await this.#run.attempt(note, () => this.#jobContext.runUnderLock(() => this.#writeRecord(entries)));
   }
 
   /** Changes the record. The run must hold the lock. */
-  async #write(entries: readonly RecordedRestore[]): Promise<void> {
+  async #writeRecord(entries: readonly RecordedRestore[]): Promise<void> {
     const { access } = this.#run;
-    await access.writeRestores(JSON.stringify(recordWithRestores(await readRestoreRecord(access), entries)));
+    const record = await readRestoreRecord(access);
+    await access.writeRestores(JSON.stringify(recordWithRestores(record, entries)));
   }
 }

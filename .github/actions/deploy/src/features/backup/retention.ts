@@ -17,26 +17,33 @@ import { snapshotStartTime } from './starrocks/snapshot-job.ts';
 /**
  * Ends a backup run: checks the files of the backups to keep, deletes the other backups and the files of failed runs,
  * and updates Prometheus.
- * @param checked the name of a backup whose files this run has just checked
+ * @param checkedName the name of a backup whose files this run has just checked
  * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
  */
-export async function checkAndPruneBackups(run: BackupOrRestoreRun, checked: string | null): Promise<void> {
+export async function checkAndPruneBackups(run: BackupOrRestoreRun, checkedName: string | null): Promise<void> {
   const keep = run.options.desired.cluster.backup?.keep;
-  const all = (await run.backups()).filter(one => one.foreign !== true);
+  const ownBackups = (await run.backups()).filter(backup => backup.foreign !== true);
+
   // Check the newest backup first: if it turns out to be damaged, an older one must be kept in its place.
-  for (const [at, one] of all.entries()) {
-    if (one.name === checked || backupsBeyondRetention(all, keep).includes(one)) continue;
-    const now = await checkBackupFiles(run, one);
-    all[at] = now;
-    const isTold = now.damaged !== undefined && now.damaged.why !== one.damaged?.why;
-    if (describeBackupDefect(now) !== null && !isTold)
-      run.advice.push(`The backup ${now.name} is not counted as usable. It ${describeBackupDefect(now)}.`);
+  for (const [index, backup] of ownBackups.entries()) {
+    if (backup.name === checkedName || backupsBeyondRetention(ownBackups, keep).includes(backup)) continue;
+
+    const checked = await checkBackupFiles(run, backup);
+    ownBackups[index] = checked;
+
+    // The check reports new damage itself.
+    const hasNewDamage = checked.damaged !== undefined && checked.damaged.why !== backup.damaged?.why;
+    const defect = describeBackupDefect(checked);
+    if (defect !== null && !hasNewDamage)
+      run.advice.push(`The backup ${checked.name} is not counted as usable. It ${defect}.`);
   }
+
   // Delete no old backup if this run found a damaged one. Marking it as damaged in the bucket may have failed, and it
   // would then count as a good replacement for an older backup.
-  if (run.results.every(({ kind }) => kind !== 'lost'))
-    await run.attempt('Old backups stay until the next run.', () => deleteOldBackups(run, keep));
+  const hasFoundDamage = run.results.some(({ kind }) => kind === 'lost');
+  if (!hasFoundDamage) await run.attempt('Old backups stay until the next run.', () => deleteOldBackups(run, keep));
   await run.attempt('The files of failed runs stay until the next run.', () => deleteFailedRunFiles(run));
+
   await publishBackupMetrics(run);
 }
 
@@ -44,20 +51,25 @@ async function deleteOldBackups(run: BackupOrRestoreRun, keep: number | undefine
   const { access } = run;
   const { bucket, sql } = access;
   run.doing('deleting old backups');
-  if (backupsBeyondRetention(await run.backups(), keep).length > 0) {
+
+  const hasOldBackups = backupsBeyondRetention(await run.backups(), keep).length > 0;
+  if (hasOldBackups) {
     await access.underLock(async () => {
       // Delete nothing while a backup or restore job runs: another run may be restoring one of the old backups, or
       // resuming one of their snapshots.
-      if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
-      const old = backupsBeyondRetention(await run.backups(), keep);
-      for (const one of old) await bucket.retire(one);
-      run.advice.push(`${plural(old.length, 'old backup was', 'old backups were')} deleted.`);
+      const runningJobs = await countRunningBackups(sql);
+      if (runningJobs.size > 0) throw new DeployError(JOB_IS_RUNNING);
+
+      const oldBackups = backupsBeyondRetention(await run.backups(), keep);
+      for (const backup of oldBackups) await bucket.retire(backup);
+      run.advice.push(`${plural(oldBackups.length, 'old backup was', 'old backups were')} deleted.`);
     });
   }
+
   await bucket.deleteRetired();
 }
 
-const BUSY = {
+const JOB_IS_RUNNING = {
   code: 'E_BACKUP',
   message: 'Another backup or a restore is running.',
   hint: 'The next backup deletes them.',
@@ -78,8 +90,10 @@ async function deleteFailedRunFiles(run: BackupOrRestoreRun): Promise<void> {
   const { bucket } = run.access;
   run.doing('deleting what failed runs have left');
   const { snapshots, folders } = await findFailedRunFiles(run, new Date());
+
   for (const snapshot of snapshots) await bucket.deleteSnapshot(snapshot);
   for (const folder of folders) await bucket.remove(...(await bucket.names(`${folder}/`)));
+
   if (snapshots.length > 0)
     run.advice.push(
       `${plural(snapshots.length, 'snapshot of failed runs was', 'snapshots of failed runs were')} deleted.`,
@@ -97,19 +111,32 @@ async function findFailedRunFiles(
   now: Date,
 ): Promise<{ snapshots: string[]; folders: string[] }> {
   const { bucket, sql } = run.access;
-  const [all, { unfinishedFolders: begun }] = [await bucket.snapshots(), await bucket.contents()];
-  const running = (await sql.query('SHOW BACKUP')).filter(isJobRunning).map(job => job['SnapshotName']);
-  const noted = await filesOfResumableBackups(bucket, now);
+
+  const allSnapshots = await bucket.snapshots();
+  const { unfinishedFolders: foldersUnfinishedAtFirst } = await bucket.contents();
+  const jobs = await sql.query('SHOW BACKUP');
+  const runningSnapshots = jobs.filter(isJobRunning).map(job => job['SnapshotName']);
+  const resumable = await filesOfResumableBackups(bucket, now);
   const { backups, unreadableFolders, unfinishedFolders } = await bucket.contents();
-  const needed = new Set([...running, ...noted.snapshotNames, ...backups.flatMap(snapshotNamesOf)]);
-  const isShared = markBackupsOfOtherClusters(backups, run.access.cluster.identity).some(({ foreign }) => foreign);
-  const isOver = (since: Date | null) =>
-    since !== null && (!isShared || now.getTime() - since.getTime() > SHARED_BUCKET_GRACE_MS);
-  const snapshots = all.filter(name => !needed.has(name) && isOver(snapshotStartTime(name)));
-  const folders = begun.filter(
-    name => unfinishedFolders.includes(name) && !noted.backupNames.has(name) && isOver(backupStartTime({ name })),
+
+  const neededSnapshots = new Set([
+    ...runningSnapshots,
+    ...resumable.snapshotNames,
+    ...backups.flatMap(snapshotNamesOf),
+  ]);
+  const isBucketShared = markBackupsOfOtherClusters(backups, run.access.cluster.identity).some(
+    ({ foreign }) => foreign,
+  );
+  const isPastGrace = (startedAt: Date | null) =>
+    startedAt !== null && (!isBucketShared || now.getTime() - startedAt.getTime() > SHARED_BUCKET_GRACE_MS);
+
+  const snapshots = allSnapshots.filter(name => !neededSnapshots.has(name) && isPastGrace(snapshotStartTime(name)));
+  const folders = foldersUnfinishedAtFirst.filter(
+    name =>
+      unfinishedFolders.includes(name) && !resumable.backupNames.has(name) && isPastGrace(backupStartTime({ name })),
   );
   if (unreadableFolders.length === 0 || snapshots.length === 0) return { snapshots, folders };
+
   run.advice.push(
     `No manifest names ${abbreviateList(snapshots, 2)}, but ${abbreviateList(unreadableFolders, 2)} may need that, so it stays.`,
   );

@@ -26,44 +26,54 @@ import { resultsOfVersionGaps } from './version-gaps.ts';
 
 /**
  * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.
- * @param what the table, as `sales.orders`
+ * @param scopeText the table, as `sales.orders`
  * @throws DeployError E_RESTORE
  */
-export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): Promise<RunConclusion> {
+export async function swapRestoredTable(run: BackupOrRestoreRun, scopeText: string): Promise<RunConclusion> {
   const { access } = run;
   const { sql } = access;
+
   await access.observe();
-  const decision = await observeAndDecide(run, what);
+  const decision = await observeAndDecide(run, scopeText);
   const { database, original, copy, newNameOfOriginal, backupName } = decision;
   const name = `${database}.${original.name}`;
   await refuseVersionGap(run, decision);
+
   // StarRocks learns the size of a restored table minutes later.
-  const bytes = [original, copy].flatMap(one => [...one.partitions.values()]).reduce((sum, one) => sum + one.bytes, 0);
-  const [now, then] = [
-    await rowCountText(sql, database, original.name, bytes),
-    await rowCountText(sql, database, copy.name, bytes),
-  ];
-  run.plan([{ title: `swap ${name} with ${database}.${copy.name}`, reason: `${now} now, ${then} in the copy` }]);
-  const losses = await lostColumnWarnings(sql, decision);
+  const partitions = [original, copy].flatMap(table => [...table.partitions.values()]);
+  const bytes = partitions.reduce((sum, partition) => sum + partition.bytes, 0);
+  const rowsOfOriginal = await rowCountText(sql, database, original.name, bytes);
+  const rowsOfCopy = await rowCountText(sql, database, copy.name, bytes);
+  run.plan([
+    { title: `swap ${name} with ${database}.${copy.name}`, reason: `${rowsOfOriginal} now, ${rowsOfCopy} in the copy` },
+  ]);
+
+  const columnWarnings = await lostColumnWarnings(sql, decision);
   const loads = await readLoadsOfTable(sql, decision);
-  run.notes.push(...losses);
-  for (const { name: job } of run.options.dryRun ? loads : [])
-    run.notes.push(`The routine load ${job} keeps writing into the old table. The swap prints how to replace it.`);
+  run.notes.push(...columnWarnings);
   const question = [
-    `${name} has ${now}, and the restored table has ${then}.`,
-    ...losses,
+    `${name} has ${rowsOfOriginal}, and the restored table has ${rowsOfCopy}.`,
+    ...columnWarnings,
     `The old one stays as ${newNameOfOriginal}. Replace ${name}?`,
   ].join(' ');
-  if (run.options.dryRun)
+
+  if (run.options.dryRun) {
+    for (const load of loads)
+      run.notes.push(
+        `The routine load ${load.name} keeps writing into the old table. The swap prints how to replace it.`,
+      );
     return { headline: `a swap would put ${database}.${copy.name} in the place of ${name}`, question };
+  }
+
   const isSwapped = await run.step([{ item: 'table', name }], () =>
     // Decide again under the lock, because counting may have taken minutes.
     access
-      .underLock(async () => exchangeTables(run, await observeAndDecide(run, what)))
+      .underLock(async () => exchangeTables(run, await observeAndDecide(run, scopeText)))
       .catch(error => {
         throw error instanceof SqlFailure ? notSwappedError(name, bareStarRocksErrorText(error.message)) : error;
       }),
   );
+
   if (isSwapped) run.addResults(routineLoadResults(loads, decision.savedLoads, run.access.cluster.release));
   return {
     headline: isSwapped ? `${name} has the data of the backup ${backupName}` : `${name} was not replaced`,
@@ -87,10 +97,11 @@ async function refuseVersionGap(run: BackupOrRestoreRun, { database, original, c
   );
 }
 
-async function observeAndDecide({ access }: BackupOrRestoreRun, what: string): Promise<SwapDecision> {
-  const { database, tableNames } = swapTableNames(what);
+async function observeAndDecide({ access }: BackupOrRestoreRun, scopeText: string): Promise<SwapDecision> {
+  const { database, tableNames } = swapTableNames(scopeText);
   const { restores } = await readRestoreRecord(access);
-  return decideSwap(what, await readLiveTables(access.sql, database, tableNames), restores);
+  const liveTables = await readLiveTables(access.sql, database, tableNames);
+  return decideSwap(scopeText, liveTables, restores);
 }
 
 /**
@@ -103,35 +114,50 @@ async function exchangeTables(
   { database, original, copy, newNameOfOriginal }: SwapDecision,
 ): Promise<string> {
   const { sql } = run.access;
+
   // Copy the old table's grants and colocation to the restored table. They belong to a table's id and not to its name,
   // so the swap would not transfer them.
-  const { grants: all } = await readAccounts(sql);
-  const grants = all.filter(grant => isGrantOnTable(grant, database, original.name));
+  const { grants: allGrants } = await readAccounts(sql);
+  const grants = allGrants.filter(grant => isGrantOnTable(grant, database, original.name));
   for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: copy.name } }));
+
   // The copy has grants of its own if a swap was killed and somebody has revoked them on the old table since.
-  const given = new Set(grants.map(grantStatement));
-  const gained = all
+  const statementsOfOriginal = new Set(grants.map(grantStatement));
+  const gainedGrants = allGrants
     .filter(grant => isGrantOnTable(grant, database, copy.name))
     .map(grant => grantStatement({ ...grant, on: { ...grant.on, name: original.name } }))
-    .filter(statement => !given.has(statement));
+    .filter(statement => !statementsOfOriginal.has(statement));
+
   const databaseId = (await listDatabases(sql)).find(({ name }) => name === database)?.id;
-  const settingsOf = ({ name: table, id }: SwapDecision['copy']): Promise<TableSettings> =>
+  const readSettings = ({ name: table, id }: SwapDecision['copy']): Promise<TableSettings> =>
     readTableSettings(sql, { database, table, procPath: `${databaseId}/${id}`, isMaterializedView: false });
-  const [{ colocation, expiry }, now] = [await settingsOf(original), await settingsOf(copy)];
-  const refused = await executeSqlChanges(sql, tableSettingChanges({ ...now, colocation }, now));
-  const give = (name: string, statement: string): Promise<unknown> =>
-    // Send the statement without a retry, because a second swap would undo the first. After an error, the answer may
-    // only have been lost, so check whether the restored table has the new name.
+  const { colocation, expiry } = await readSettings(original);
+  const settingsOfCopy = await readSettings(copy);
+  const settingChanges = tableSettingChanges({ ...settingsOfCopy, colocation }, settingsOfCopy);
+  const rejectedChanges = await executeSqlChanges(sql, settingChanges);
+
+  // Send the statement without a retry, because a second swap would undo the first. After an error, the answer may
+  // only have been lost, so check whether the restored table has the new name.
+  const renameCopy = (newName: string, statement: string): Promise<unknown> =>
     sql.once(statement).catch(async error => {
-      if ((await readExistingTables(sql, database)).get(database)?.get(name) !== copy.id) throw error;
+      const tablesByDatabase = await readExistingTables(sql, database);
+      const isRenamed = tablesByDatabase.get(database)?.get(newName) === copy.id;
+      if (!isRenamed) throw error;
     });
   if (copy.name !== newNameOfOriginal)
-    await give(newNameOfOriginal, `ALTER TABLE ${sqlName(database, copy.name)} RENAME ${sqlName(newNameOfOriginal)}`);
-  await give(original.name, `ALTER TABLE ${sqlName(database, original.name)} SWAP WITH ${sqlName(newNameOfOriginal)}`);
+    await renameCopy(
+      newNameOfOriginal,
+      `ALTER TABLE ${sqlName(database, copy.name)} RENAME ${sqlName(newNameOfOriginal)}`,
+    );
+  await renameCopy(
+    original.name,
+    `ALTER TABLE ${sqlName(database, original.name)} SWAP WITH ${sqlName(newNameOfOriginal)}`,
+  );
+
   const message = `${database}.${newNameOfOriginal} has the old rows, and keeps its grants. Drop it when you no longer need it.`;
   run.addResults([
-    ...refused.map(one => openResult('differs', one.what, rejectedSqlChangeMessage(one))),
-    ...gained.map(
+    ...rejectedChanges.map(change => openResult('differs', change.what, rejectedSqlChangeMessage(change))),
+    ...gainedGrants.map(
       name => ({ item: 'definition', name, kind: 'present', message: `${ONLY_OF_COPY}: ${name}.` }) as const,
     ),
     { item: 'table', name: `${database}.${original.name}`, kind: 'verified', message },
@@ -142,24 +168,26 @@ async function exchangeTables(
 
 const ONLY_OF_COPY = 'Only the copy had this right, and the table has it now';
 
-async function rowCountText(sql: BackupSql, database: string, name: string, bytes: number): Promise<string> {
-  const rows = await resultOrSqlFailure(scan(sql, countRowsStatement(database, name, [null]), bytes));
+async function rowCountText(sql: BackupSql, database: string, table: string, bytes: number): Promise<string> {
+  const rows = await resultOrSqlFailure(scan(sql, countRowsStatement(database, table, [null]), bytes));
   return rows instanceof SqlFailure ? 'rows that could not be counted' : plural(Number(rows[0]?.['found']), 'row');
 }
 
 async function lostColumnWarnings(sql: BackupSql, { database, original, copy }: SwapDecision): Promise<string[]> {
-  const kept = await readColumnTypes(sql, database, copy.name);
-  const lost = [...(await readColumnTypes(sql, database, original.name)).keys()].filter(name => !kept.has(name));
-  if (lost.length === 0) return [];
+  const columnsOfCopy = await readColumnTypes(sql, database, copy.name);
+  const columnsOfOriginal = await readColumnTypes(sql, database, original.name);
+  const lostColumns = [...columnsOfOriginal.keys()].filter(name => !columnsOfCopy.has(name));
+  if (lostColumns.length === 0) return [];
+
   return [
-    `${database}.${original.name} loses ${plural(lost.length, 'column')} that the backup lacks: ${joinWithAnd(lost)}.`,
+    `${database}.${original.name} loses ${plural(lostColumns.length, 'column')} that the backup lacks: ${joinWithAnd(lostColumns)}.`,
   ];
 }
 
 /** Reads the routine loads into the table. @throws SqlFailure */
 async function readLoadsOfTable(sql: BackupSql, { database, original }: SwapDecision): Promise<RoutineLoad[]> {
-  const all = await readRoutineLoads(sql, database, (_about, _fallback, read) => read());
-  return all.filter(({ table }) => table === original.name);
+  const loads = await readRoutineLoads(sql, database, (_about, _fallback, read) => read());
+  return loads.filter(({ table }) => table === original.name);
 }
 
 /**
@@ -167,18 +195,21 @@ async function readLoadsOfTable(sql: BackupSql, { database, original }: SwapDeci
  * today's definition, which somebody may have corrected, and the offsets of the backup. Today's would skip messages.
  */
 function routineLoadResults(
-  live: readonly RoutineLoad[],
-  saved: readonly RoutineLoad[],
+  liveLoads: readonly RoutineLoad[],
+  savedLoads: readonly RoutineLoad[],
   release: string,
 ): ItemResult[] {
   const topicOf = ({ job }: RoutineLoad) => job?.kafka['kafka_topic'];
-  const isSame = (one: RoutineLoad, other: RoutineLoad) => one.name === other.name && topicOf(one) === topicOf(other);
-  return [
-    ...live.map(load => {
-      const then = saved.find(one => isSame(one, load));
-      const start = then === undefined ? { progress: {}, job: null } : { progress: then.progress, bounds: then.bounds };
-      return routineLoadResult({ ...load, ...start }, 'replaced', release);
-    }),
-    ...saved.filter(one => !live.some(load => isSame(one, load))).map(load => routineLoadResult(load, 'lost', release)),
-  ];
+  const isSameLoad = (saved: RoutineLoad, live: RoutineLoad) =>
+    saved.name === live.name && topicOf(saved) === topicOf(live);
+
+  const replacedResults = liveLoads.map(live => {
+    const saved = savedLoads.find(candidate => isSameLoad(candidate, live));
+    const start =
+      saved === undefined ? { progress: {}, job: null } : { progress: saved.progress, bounds: saved.bounds };
+    return routineLoadResult({ ...live, ...start }, 'replaced', release);
+  });
+
+  const lostLoads = savedLoads.filter(saved => !liveLoads.some(live => isSameLoad(saved, live)));
+  return [...replacedResults, ...lostLoads.map(load => routineLoadResult(load, 'lost', release))];
 }

@@ -32,8 +32,8 @@ import {
 } from './starrocks/test-restore-data.ts';
 
 /** Test-restores the newest backup, without making a new one. */
-export function runTestRestore(options: RunOptions, means?: BackupRunTestOverrides): Promise<RunReport> {
-  const run = new BackupOrRestoreRun(options, means);
+export function runTestRestore(options: RunOptions, overrides?: BackupRunTestOverrides): Promise<RunReport> {
+  const run = new BackupOrRestoreRun(options, overrides);
   return run.report(chooseAndProve(run), {
     code: 'E_CANCELLED',
     step: 'prove',
@@ -46,20 +46,26 @@ async function chooseAndProve(run: BackupOrRestoreRun): Promise<RunConclusion> {
   await run.access.observe();
   const backup = chooseBackupToProve(await run.backups(), run.options.desired.cluster.backup?.databases);
   const { name } = backup;
+
   run.plan([{ title: 'run a test restore', reason: 'a sample is restored, compared and dropped' }]);
   if (run.options.dryRun)
     return {
       headline: `a test restore would bring back a part of the backup ${name}, compare it, and delete it again`,
     };
-  const jobs = await run.openRepository();
+
+  const jobContext = await run.openRepository();
   await cleanUpKilledTestRestores(run);
+
   let summary = 'nothing was compared';
   await run.step([{ item: 'backup', name }], async () => {
-    summary = await testRestoreBackup(run, await checkBackupFiles(run, backup), jobs);
+    const checkedBackup = await checkBackupFiles(run, backup);
+    summary = await testRestoreBackup(run, checkedBackup, jobContext);
     return summary;
   });
   await publishBackupMetrics(run);
-  return { headline: `${run.results.every(isGoodResult) ? 'verified' : 'tried'} the backup ${name}: ${summary}` };
+
+  const verb = run.results.every(isGoodResult) ? 'verified' : 'tried';
+  return { headline: `${verb} the backup ${name}: ${summary}` };
 }
 
 /**
@@ -71,24 +77,26 @@ async function chooseAndProve(run: BackupOrRestoreRun): Promise<RunConclusion> {
 export async function testRestoreBackup(
   run: BackupOrRestoreRun,
   backup: Backup,
-  jobs: BackupOrRestoreJobContext,
+  jobContext: BackupOrRestoreJobContext,
 ): Promise<string> {
   const { name, damaged } = backup;
-  const lose = (problem: Problem) => run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
+  const reportLoss = (problem: Problem) => run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
+
   if (damaged !== undefined) {
-    const told = {
-      message: damagedBackupText(name, damaged.why),
-      hint: `Make another one with ${quoteCommand('backup')}.`,
-    };
-    if (run.results.every(({ kind }) => kind !== 'lost'))
-      lose(makeProblem({ code: 'E_ROWS_LOST', step: 'prove', ...told }));
+    const message = damagedBackupText(name, damaged.why);
+    const hint = `Make another one with ${quoteCommand('backup')}.`;
+    const isLossReported = run.results.some(({ kind }) => kind === 'lost');
+    if (!isLossReported) reportLoss(makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint }));
     return 'nothing came back, because it is damaged';
   }
+
   try {
-    return await judgeSample(run, backup, await restoreSample(run, backup, jobs));
+    const sample = await restoreSample(run, backup, jobContext);
+    return await judgeSample(run, backup, sample);
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
-    lose(error.problem);
+
+    reportLoss(error.problem);
     // The file check has marked the backup already.
     if (error.problem.step !== 'check')
       await markBackupDamaged(run, name, bareStarRocksErrorText(error.problem.message));
@@ -105,44 +113,48 @@ interface RestoredSample {
 async function restoreSample(
   run: BackupOrRestoreRun,
   backup: Backup,
-  jobs: BackupOrRestoreJobContext,
+  jobContext: BackupOrRestoreJobContext,
 ): Promise<RestoredSample> {
   const { bucket, sql, cluster } = run.access;
   run.doing('choosing tables to restore');
+
   const rowCountsByDatabase = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
-  const choose = (all: readonly SamplePartition[]) => chooseSamplePartitions(all, backup.name, cluster.freeBytes);
-  const counted = choose(await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase));
+  const chooseFrom = (candidates: readonly SamplePartition[]) =>
+    chooseSamplePartitions(candidates, backup.name, cluster.freeBytes);
+  const countedSamples = chooseFrom(await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase));
   const samples =
-    counted.length > 0 ? counted : choose(await loadedPartitionCandidates(bucket, backup, rowCountsByDatabase));
+    countedSamples.length > 0
+      ? countedSamples
+      : chooseFrom(await loadedPartitionCandidates(bucket, backup, rowCountsByDatabase));
+
   const sourceDatabase = samples[0]?.database ?? '';
-  const copied = backup.databases[sourceDatabase];
-  if (copied === undefined) throw notProvenError(backup, NOTHING_TO_COMPARE);
+  const copiedDatabase = backup.databases[sourceDatabase];
+  if (copiedDatabase === undefined) throw notProvenError(backup, NOTHING_TO_COMPARE);
+
   const tables = samples.map(({ table, partition }) => ({
     nameInBackup: table,
     restoredName: table,
     ...(partition !== null && { partition }),
   }));
-  const compare = async (targetDatabase: string): Promise<RestoredSample> => {
-    const plan = { ...copied, sourceDatabase, targetDatabase, tables, isWholeDatabase: false };
+
+  const restoreAndCompare = async (targetDatabase: string): Promise<RestoredSample> => {
+    const plan = { ...copiedDatabase, sourceDatabase, targetDatabase, tables, isWholeDatabase: false };
     await checkBackupFilesBeforeRestore(run, backup, [plan]);
-    await beginRestore(plan, { ...jobs, replicaCount: cluster.defaultReplicaCount });
-    await waitForRestore(plan, jobs);
-    const { comparisonsByTable } = await examineRestoredTables(run, { backup, rowCountsByDatabase }, plan, {
-      kind: 'watched',
-    });
-    const named = new Map([...comparisonsByTable].map(([table, one]) => [`${sourceDatabase}.${table}`, one]));
-    return {
-      comparisonsByTable: named,
-      valuesMatchByTable: await compareValues(
-        run,
-        samples,
-        rowCountsByDatabase.get(sourceDatabase) ?? {},
-        targetDatabase,
-      ),
-    };
+    await beginRestore(plan, { ...jobContext, replicaCount: cluster.defaultReplicaCount });
+    await waitForRestore(plan, jobContext);
+
+    const examined = await examineRestoredTables(run, { backup, rowCountsByDatabase }, plan, { kind: 'watched' });
+    const comparisonsByTable = new Map(
+      [...examined.comparisonsByTable].map(([table, comparison]) => [`${sourceDatabase}.${table}`, comparison]),
+    );
+
+    const rowCounts = rowCountsByDatabase.get(sourceDatabase) ?? {};
+    const valuesMatchByTable = await compareValues(run, samples, rowCounts, targetDatabase);
+    return { comparisonsByTable, valuesMatchByTable };
   };
-  const names = tables.map(({ restoredName }) => restoredName);
-  const { result, whyNotDropped } = await withTestRestoreDatabase(names, proofContext(run), compare);
+
+  const tableNames = tables.map(({ restoredName }) => restoredName);
+  const { result, whyNotDropped } = await withTestRestoreDatabase(tableNames, proofContext(run), restoreAndCompare);
   if (whyNotDropped !== null) run.notes.push(whyNotDropped);
   return result;
 }
@@ -155,37 +167,43 @@ const proofContext = ({ access: { sql, bucket }, polling }: BackupOrRestoreRun) 
 
 /** Drops the temporary databases that earlier test restores left behind because their runs were killed. */
 export async function cleanUpKilledTestRestores(run: BackupOrRestoreRun): Promise<void> {
-  run.notes.push(...(await dropAbandonedTestRestoreDatabases(proofContext(run), what => run.doing(what))));
+  const notes = await dropAbandonedTestRestoreDatabases(proofContext(run), activity => run.doing(activity));
+  run.notes.push(...notes);
 }
 
 /** Returns, by table, whether the restored values equal the original's. Omits tables that cannot be compared. */
 async function compareValues(
   run: BackupOrRestoreRun,
   samples: readonly SamplePartition[],
-  counts: RowCounts,
-  to: string,
+  rowCounts: RowCounts,
+  targetDatabase: string,
 ): Promise<RestoredSample['valuesMatchByTable']> {
   const { sql } = run.access;
-  const found = new Map<string, boolean>();
-  for (const one of samples.filter(({ isUnchangedSinceBackup }) => isUnchangedSinceBackup)) {
-    const { database, table, partition } = one;
+  const valuesMatchByTable = new Map<string, boolean>();
+
+  for (const sample of samples.filter(({ isUnchangedSinceBackup }) => isUnchangedSinceBackup)) {
+    const { database, table, partition } = sample;
     run.doing(`comparing ${database}.${table} with what came back`);
+
     try {
-      const isSame = await partitionsHaveSameValues(sql, one, { ...one, database: to });
-      // The values of the original count only if nobody has written to it since the backup.
-      const now = (await readPartitions(sql, database)).get(table)?.get(partition ?? table);
-      const counted = counts[table]?.[partition ?? table];
+      const isSame = await partitionsHaveSameValues(sql, sample, { ...sample, database: targetDatabase });
+      const livePartition = (await readPartitions(sql, database)).get(table)?.get(partition ?? table);
+      const savedCount = rowCounts[table]?.[partition ?? table];
+
       // A column that was dropped and added again has lost its values, and the partitions keep their versions.
       const schemaIn = async (name: string) => (await readTableSchemas(sql, name, [table]))[table]?.join();
-      if (isSame === false && (await schemaIn(database)) !== (await schemaIn(to))) continue;
-      if (isSame !== null && counted !== undefined && isRowCountStillValid(now, counted))
-        found.set(`${database}.${table}`, isSame);
+      if (isSame === false && (await schemaIn(database)) !== (await schemaIn(targetDatabase))) continue;
+
+      // The values of the original count only if nobody has written to it since the backup.
+      if (isSame !== null && savedCount !== undefined && isRowCountStillValid(livePartition, savedCount))
+        valuesMatchByTable.set(`${database}.${table}`, isSame);
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
       run.notes.push(`The test restore could not compare the values of ${database}.${table}. ${error.problem.message}`);
     }
   }
-  return found;
+
+  return valuesMatchByTable;
 }
 
 async function judgeSample(
@@ -193,36 +211,44 @@ async function judgeSample(
   backup: Backup,
   { comparisonsByTable, valuesMatchByTable }: RestoredSample,
 ): Promise<string> {
-  const results = resultsOfTables(comparisonsByTable, { lostRowsHint: () => UNRELIABLE_HINT, notComparedHint: '' }).map(
-    (one): ItemResult => {
-      const { kind, why } = comparisonsByTable.get(one.name) ?? {};
-      if (kind !== 'lost' && valuesMatchByTable.get(one.name) !== false) return one;
-      const message = `${one.name} of the backup ${backup.name} ${kind === 'lost' ? `is not whole: ${why}.` : OTHER_VALUES}`;
-      const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint: UNRELIABLE_HINT });
-      return { item: 'table', name: one.name, kind: 'lost', problem };
-    },
-  );
-  const [problem] = problemsOfResults(results.filter(({ kind }) => kind === 'lost'));
-  if (problem === undefined && !provesBackup(results))
-    throw notProvenError(
-      backup,
-      messagesOfResults(results)[0] ?? problemsOfResults(results)[0]?.message ?? NOTHING_TO_COMPARE,
-    );
-  run.addResults(results);
-  const all = results.map(({ name }) => name).join(', ');
-  if (problem !== undefined) {
-    await markBackupDamaged(run, backup.name, bareStarRocksErrorText(problem.message));
-    return `${all} came back, and not as it was`;
+  const rowResults = resultsOfTables(comparisonsByTable, { lostRowsHint: () => UNRELIABLE_HINT, notComparedHint: '' });
+  const results = rowResults.map((result): ItemResult => {
+    const { kind, why } = comparisonsByTable.get(result.name) ?? {};
+    const hasOtherValues = valuesMatchByTable.get(result.name) === false;
+    if (kind !== 'lost' && !hasOtherValues) return result;
+
+    const fault = kind === 'lost' ? `is not whole: ${why}.` : OTHER_VALUES;
+    const message = `${result.name} of the backup ${backup.name} ${fault}`;
+    const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint: UNRELIABLE_HINT });
+    return { item: 'table', name: result.name, kind: 'lost', problem };
+  });
+
+  const [loss] = problemsOfResults(results.filter(({ kind }) => kind === 'lost'));
+  if (loss === undefined && !provesBackup(results)) {
+    const why = messagesOfResults(results)[0] ?? problemsOfResults(results)[0]?.message ?? NOTHING_TO_COMPARE;
+    throw notProvenError(backup, why);
   }
+
+  run.addResults(results);
+  const tableList = results.map(({ name }) => name).join(', ');
+  if (loss !== undefined) {
+    await markBackupDamaged(run, backup.name, bareStarRocksErrorText(loss.message));
+    return `${tableList} came back, and not as it was`;
+  }
+
   await markBackupProven(run, backup, results, [...valuesMatchByTable.keys()]);
-  const rows = results.reduce((sum, one) => sum + ('rows' in one ? (one.rows ?? 0) : 0), 0);
-  const read = [...comparisonsByTable.values()].reduce((sum, one) => sum + (one.uncounted?.rows ?? 0), 0);
-  if (read > 0) return `${all} came back at the versions of the backup, with ${plural(rows + read, 'row')}`;
-  const how =
-    valuesMatchByTable.size === 0
-      ? ''
-      : `, and ${valuesMatchByTable.size === results.length ? 'their' : 'some of their'} values`;
-  return `${all} came back with all ${plural(rows, 'row')}${how}`;
+
+  const comparedRows = results.reduce((sum, result) => sum + ('rows' in result ? (result.rows ?? 0) : 0), 0);
+  const uncountedRows = [...comparisonsByTable.values()].reduce(
+    (sum, { uncounted }) => sum + (uncounted?.rows ?? 0),
+    0,
+  );
+  if (uncountedRows > 0)
+    return `${tableList} came back at the versions of the backup, with ${plural(comparedRows + uncountedRows, 'row')}`;
+
+  const summary = `${tableList} came back with all ${plural(comparedRows, 'row')}`;
+  if (valuesMatchByTable.size === 0) return summary;
+  return `${summary}, and ${valuesMatchByTable.size === results.length ? 'their' : 'some of their'} values`;
 }
 
 const OTHER_VALUES = 'has come back with other values than the original, which nobody has changed since.';

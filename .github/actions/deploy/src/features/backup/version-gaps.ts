@@ -28,8 +28,9 @@ interface RestoredTables {
 type PollingContext = Pick<BackupOrRestoreJobContext, 'sql' | 'polling' | 'signal'>;
 
 async function readUnpublished(sql: BackupSql, plan: RestoredTables): Promise<UnpublishedPartition[]> {
-  const restored = new Set(plan.tables.map(({ restoredName }) => restoredName));
-  return (await readUnpublishedPartitions(sql, plan.targetDatabase)).filter(({ table }) => restored.has(table));
+  const restoredNames = new Set(plan.tables.map(({ restoredName }) => restoredName));
+  const partitions = await readUnpublishedPartitions(sql, plan.targetDatabase);
+  return partitions.filter(({ table }) => restoredNames.has(table));
 }
 
 /**
@@ -41,11 +42,12 @@ async function closeGaps(sql: BackupSql, plan: RestorePlan): Promise<void> {
     if (await isDownloading(sql, plan)) await sql.once(closingStatement(partition));
 }
 
-/** Returns the work for each poll of a downloading job. It repeats only a try that a passing fault has ended. */
+/** Returns the work for each poll of a downloading job. It tries again only after a transient failure. */
 export function versionGapCloser(sql: BackupSql, plan: RestorePlan): () => Promise<void> {
   let isOver = false;
   return async () => {
     if (isOver) return;
+
     const failure = await resultOrSqlFailure(closeGaps(sql, plan));
     isOver = failure === undefined || isSqlRefusal(failure);
   };
@@ -59,26 +61,30 @@ async function readLastingGaps(
   let gaps = await readUnpublished(sql, plan);
   for (let poll = 0; poll < PUBLISH_POLLS && gaps.length > 0; poll++) {
     await waitForNextPoll(polling, signal, RESTORE_INTERRUPTED_PROBLEM);
-    const versions = new Map((await readUnpublished(sql, plan)).map(({ id, version }) => [id, version]));
-    gaps = gaps.filter(({ id, version }) => versions.get(id) === version);
+
+    const unpublished = await readUnpublished(sql, plan);
+    const versionsById = new Map(unpublished.map(({ id, version }) => [id, version]));
+    gaps = gaps.filter(({ id, version }) => versionsById.get(id) === version);
   }
   return gaps;
 }
 
 /** Returns a result for each table of a finished job that still has a gap, as after an interrupted run. */
-export async function resultsOfVersionGaps(plan: RestoredTables, jobs: PollingContext): Promise<ItemResult[]> {
+export async function resultsOfVersionGaps(plan: RestoredTables, context: PollingContext): Promise<ItemResult[]> {
   const database = plan.targetDatabase;
-  const gaps = await resultOrSqlFailure(readLastingGaps(plan, jobs));
+  const gaps = await resultOrSqlFailure(readLastingGaps(plan, context));
   if (gaps instanceof SqlFailure) {
     const message = `The run could not check that the restored tables of ${database} take loads: ${sqlRefusalReason(gaps)}.`;
     return [openResult('not-compared', `the loads into ${database}`, message)];
   }
-  return [...groupBy(gaps, ({ table }) => `${database}.${table}`)].map(([table, partitions]) => ({
+
+  const gapsByTable = groupBy(gaps, ({ table }) => `${database}.${table}`);
+  return [...gapsByTable].map(([table, partitions]) => ({
     ...openResult(
       'differs',
       `the loads into ${table}`,
       `Loads into ${table} hang behind a load that StarRocks does not publish. A backup can catch such a load halfway. If no client has tried to write into the table since the restore, run the SQL below. Otherwise rename the table, and restore it again.`,
     ),
-    statements: partitions.map(one => `${closingStatement(one)};`),
+    statements: partitions.map(partition => `${closingStatement(partition)};`),
   }));
 }

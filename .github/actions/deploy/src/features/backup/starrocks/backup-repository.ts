@@ -19,22 +19,23 @@ import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts
  * @param isByPath the bucket answers at a path-style address, and may have no host name of its own
  */
 export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
-  const given = { ...settings.properties, ...(!usesMachineCredentials(settings) && settings.secrets) };
-  const properties = resolveS3Endpoint(given, 'backup');
+  const declared = { ...settings.properties, ...(!usesMachineCredentials(settings) && settings.secrets) };
+  const properties = resolveS3Endpoint(declared, 'backup');
   return isByPath ? withPathStyle(properties) : properties;
 }
 
 /** @throws DeployError if an FE of this release would write the bucket's keys into its logs */
 export function refuseIfReleaseLogsBucketKeys(release: string, settings: VolumeSettings): void {
   const version = releaseWithoutBuild(release);
-  const first = FIRST_RELEASES_MASKING_BUCKET_KEYS.find(one => seriesOf(one) === seriesOf(version));
-  const newest = FIRST_RELEASES_MASKING_BUCKET_KEYS.at(-1) ?? version;
-  const masks = first === undefined ? isAtLeast(version, newest) : isAtLeast(version, first);
-  if (masks || usesMachineCredentials(settings)) return;
+  const fixInSeries = FIRST_RELEASES_MASKING_BUCKET_KEYS.find(fix => seriesOf(fix) === seriesOf(version));
+  const newestFix = FIRST_RELEASES_MASKING_BUCKET_KEYS.at(-1) ?? version;
+  const masksKeys = isAtLeast(version, fixInSeries ?? newestFix);
+  if (masksKeys || usesMachineCredentials(settings)) return;
+
   throw new DeployError({
     code: 'E_BACKUP',
     message: `StarRocks ${version} writes the keys of the bucket into its log, so no backup was begun.`,
-    hint: `Upgrade to ${first ?? FIRST_RELEASES_MASKING_BUCKET_KEYS[0]} or later. Or let the machines log in to the bucket themselves: \`aws.s3.use_instance_profile: true\` under \`backup.properties\`.`,
+    hint: `Upgrade to ${fixInSeries ?? FIRST_RELEASES_MASKING_BUCKET_KEYS[0]} or later. Or let the machines log in to the bucket themselves: \`aws.s3.use_instance_profile: true\` under \`backup.properties\`.`,
   });
 }
 
@@ -52,16 +53,18 @@ export async function recreateRepository(
   settings: VolumeSettings,
   isByPath: boolean,
 ): Promise<void> {
-  const there = (await sql.query('SHOW REPOSITORIES')).find(row => row['RepoName'] === name);
-  if (there !== undefined) {
+  const repositories = await sql.query('SHOW REPOSITORIES');
+  const existing = repositories.find(row => row['RepoName'] === name);
+  if (existing !== undefined) {
     try {
       await sql.query(`DROP REPOSITORY ${sqlName(name)}`);
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
-      if (error.kind === 'refused' && sameFolder(there['Location'] ?? '', settings.location)) return;
+      if (error.kind === 'refused' && sameFolder(existing['Location'] ?? '', settings.location)) return;
       if (error.kind !== 'does-not-exist') throw error;
     }
   }
+
   const properties = propertyList(repositoryProperties(settings, isByPath));
   try {
     await sql.query(

@@ -14,9 +14,12 @@ const MAX_SCAN_MS = 86_400_000;
  * @param bytes the size of the partitions that it reads
  */
 export function scan(sql: BackupSql, statement: string, bytes: number): Promise<SqlRow[]> {
-  const extraMs = Math.min(SCAN_STEP.ms * (1 + Math.floor(bytes / SCAN_STEP.bytes)), MAX_SCAN_MS);
+  const steps = 1 + Math.floor(bytes / SCAN_STEP.bytes);
+  const extraMs = Math.min(SCAN_STEP.ms * steps, MAX_SCAN_MS);
+
   return sql.once(statement, extraMs).catch(error => {
-    if (error instanceof SqlFailure && (isTooSlow(error) || !isTransientFailure(error))) throw error;
+    const wouldFailAgain = error instanceof SqlFailure && (isTooSlow(error) || !isTransientFailure(error));
+    if (wouldFailAgain) throw error;
     return sql.query(statement, extraMs);
   });
 }

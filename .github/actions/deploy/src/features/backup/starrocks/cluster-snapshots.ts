@@ -23,6 +23,7 @@ export async function enableClusterSnapshots(
 ): Promise<void> {
   // Refuse first: the endpoint and keys of a new bucket would stop the snapshots that go to the old one.
   await newestClusterSnapshot(sql, settings);
+
   const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
   const volume = `TYPE = S3 LOCATIONS = (${sqlLiteral(settings.location)}) PROPERTIES (${properties})`;
   try {
@@ -46,37 +47,42 @@ export async function newestClusterSnapshot(
   sql: Sql,
   { location }: VolumeSettings,
 ): Promise<{ readonly createdAt: Date; readonly path: string } | null> {
-  const own = await volumeLocation(sql, VOLUME);
-  if (own !== null && !sameFolder(own, location)) throw elsewhereError(own, location);
+  const usedLocation = await volumeLocation(sql, VOLUME);
+  if (usedLocation !== null && !sameFolder(usedLocation, location)) throw elsewhereError(usedLocation, location);
+
   const rows = await sql.query(
     'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots',
   );
-  const all = rows.flatMap(({ found = '', place = '' }) => {
-    const ms = Number(/_(\d+)$/.exec(found)?.[1]);
-    return ms > 0 ? [{ createdAt: new Date(ms), path: place }] : [];
+  const snapshots = rows.flatMap(({ found: name = '', place: path = '' }) => {
+    const createdAtMs = Number(/_(\d+)$/.exec(name)?.[1]);
+    return createdAtMs > 0 ? [{ createdAt: new Date(createdAtMs), path }] : [];
   });
-  const [newest = null] = all.toSorted((a, b) => b.createdAt.getTime() - a.createdAt.getTime());
+
+  const [newest = null] = snapshots.toSorted((a, b) => b.createdAt.getTime() - a.createdAt.getTime());
   if (newest === null || newest.path.startsWith(location.replace(/\/*$/, '/'))) return newest;
+
   // The path is LOCATION/SERVICE_ID/meta/image/NAME (ClusterSnapshotUtils.java).
   throw elsewhereError(newest.path.replace(/\/[^/]+\/meta\/image\/[^/]+$/, ''), location);
 }
 
 /** A restart or an election ends the running job with this error (ClusterSnapshotMgr.java). The next job starts as usual. */
-const INTERRUPTED = /because of FE restart or leader change/;
+const INTERRUPTED_JOB_ERROR = /because of FE restart or leader change/;
 /** The states of a job that has come to an end. StarRocks expires and deletes only snapshots that were finished. */
-const ENDED = ['FINISHED', 'EXPIRED', 'DELETED', 'ERROR'];
+const ENDED_STATES = ['FINISHED', 'EXPIRED', 'DELETED', 'ERROR'];
 
 /** @throws DeployError E_BACKUP if the last snapshot job that came to an end has failed */
 export async function assertClusterSnapshotsWork(sql: Sql): Promise<void> {
-  const jobs = await sql.query('SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs');
-  const [last] = jobs
+  const rows = await sql.query('SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs');
+  const endedJobs = rows
     .map(({ JOB_ID: id, STATE: state = '', ERROR_MESSAGE: error = '' }) => ({ id: Number(id), state, error }))
-    .filter(({ state, error }) => ENDED.includes(state) && !INTERRUPTED.test(error))
-    .toSorted((a, b) => b.id - a.id);
-  if (last?.state !== 'ERROR') return;
+    .filter(({ state, error }) => ENDED_STATES.includes(state) && !INTERRUPTED_JOB_ERROR.test(error));
+  const [lastJob] = endedJobs.toSorted((a, b) => b.id - a.id);
+  if (lastJob?.state !== 'ERROR') return;
+
+  const why = lastJob.error.replace(/\.?\s*$/, '') || 'it does not say why';
   throw new DeployError({
     code: 'E_BACKUP',
-    message: `StarRocks' last snapshot of the cluster has failed: ${last.error.replace(/\.?\s*$/, '') || 'it does not say why'}.`,
+    message: `StarRocks' last snapshot of the cluster has failed: ${why}.`,
     hint: 'While snapshots fail, StarRocks also deletes no old data from the bucket. Fix the cause, such as the endpoint or the keys under `backup`, and run this again, which passes them on. It succeeds once the next snapshot has, within half an hour.',
   });
 }

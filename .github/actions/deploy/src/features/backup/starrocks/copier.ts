@@ -27,11 +27,13 @@ export class BackupCopier {
   #lastProgressText = '';
   #lastProgressAt = performance.now();
 
-  constructor(databases: readonly DatabaseWithTables[], note: BackupProgressRecord, to: DatabaseCopyContext) {
-    this.#copies = databases.map(one => new DatabaseCopy(one, note.snapshots.get(one.name) ?? null, to));
-    this.#progressRecord = note;
-    this.#context = to;
-    this.#meter = new UploadMeter(to);
+  constructor(databases: readonly DatabaseWithTables[], record: BackupProgressRecord, context: DatabaseCopyContext) {
+    this.#copies = databases.map(
+      database => new DatabaseCopy(database, record.snapshots.get(database.name) ?? null, context),
+    );
+    this.#progressRecord = record;
+    this.#context = context;
+    this.#meter = new UploadMeter(context);
   }
 
   /**
@@ -41,97 +43,115 @@ export class BackupCopier {
   async waitForCopy({ name }: Database): Promise<FinishedDatabaseCopy> {
     const copy = this.#copies.find(({ database }) => database.name === name);
     for (;;) {
-      const end = copy?.result ?? null;
-      if (end === null) await this.#advance();
-      else if (!('error' in end)) return end;
-      else if (end.uploadError === undefined || this.#copies.some(isCopied)) throw end.error;
-      else throw refusedUpload(end.uploadError);
+      const result = copy?.result ?? null;
+      if (result === null) {
+        await this.#pollJobs();
+        continue;
+      }
+      if (!('error' in result)) return result;
+
+      // A failed upload concerns only this database if another one has reached the bucket.
+      if (result.uploadError === undefined || this.#copies.some(isCopied)) throw result.error;
+      throw uploadRefusedError(result.uploadError);
     }
   }
 
-  /** Waits until all databases are copied or have failed, but not beyond `moment`. @returns false if time ran out */
-  async waitUntil(moment: Date): Promise<boolean> {
-    do await this.#advance();
-    while (this.#open.length > 0 && new Date() < moment);
-    return this.#open.length === 0;
+  /** Waits until all databases are copied or have failed, but not beyond `deadline`. @returns false if time ran out */
+  async waitUntil(deadline: Date): Promise<boolean> {
+    do await this.#pollJobs();
+    while (this.#openCopies.length > 0 && new Date() < deadline);
+    return this.#openCopies.length === 0;
   }
 
-  get #open(): readonly DatabaseCopy[] {
+  get #openCopies(): readonly DatabaseCopy[] {
     return this.#copies.filter(({ result }) => result === null);
   }
 
-  async #advance(): Promise<void> {
+  /** Reads the job of each open copy, acts on its state, and starts the snapshots that are due. */
+  async #pollJobs(): Promise<void> {
     const { polling, signal, reportActivity } = this.#context;
-    if (this.#lastProgressText !== '') await waitForNextPoll(polling, signal, BACKUP_INTERRUPTED_PROBLEM);
-    const open = this.#open;
-    for (const copy of open) await copy.readJobRow();
+    const isFirstPoll = this.#lastProgressText === '';
+    if (!isFirstPoll) await waitForNextPoll(polling, signal, BACKUP_INTERRUPTED_PROBLEM);
+
+    const openCopies = this.#openCopies;
+    for (const copy of openCopies) await copy.readJobRow();
     const unchangedMs = performance.now() - this.#lastProgressAt;
     await this.#meter.measure(this.#copies, unchangedMs);
-    const sign = [this.#meter.uploadedBytes ?? 0, ...open.map(copy => copy.signOfLife)].join();
-    const isStill = sign === this.#lastProgressText;
-    if (!isStill) [this.#lastProgressText, this.#lastProgressAt] = [sign, performance.now()];
-    for (const copy of open) await copy.handleJobRow(isStill ? unchangedMs : 0);
-    await this.#save();
-    await this.#begin(this.#open.filter(({ isReadyForSnapshot }) => isReadyForSnapshot));
-    if (this.#open.length > 0) reportActivity(this.#text());
+
+    const progressText = [this.#meter.uploadedBytes ?? 0, ...openCopies.map(copy => copy.signOfLife)].join();
+    const hasProgressed = progressText !== this.#lastProgressText;
+    if (hasProgressed) {
+      this.#lastProgressText = progressText;
+      this.#lastProgressAt = performance.now();
+    }
+
+    for (const copy of openCopies) await copy.handleJobRow(hasProgressed ? 0 : unchangedMs);
+    await this.#saveProgress();
+
+    await this.#takeSnapshotsUnderLock(this.#openCopies.filter(({ isReadyForSnapshot }) => isReadyForSnapshot));
+    if (this.#openCopies.length > 0) reportActivity(this.#activityText());
   }
 
-  async #begin(due: readonly DatabaseCopy[]): Promise<void> {
-    if (due.length === 0) return;
+  async #takeSnapshotsUnderLock(copies: readonly DatabaseCopy[]): Promise<void> {
+    if (copies.length === 0) return;
+
     const { runUnderLock, aroundSnapshots } = this.#context;
-    const names = due.map(({ database }) => database.name);
+    const databaseNames = copies.map(({ database }) => database.name);
     await runUnderLock(async () => {
       await this.#progressRecord.checkOwner();
-      await aroundSnapshots(names, () => this.#takeSnapshots(due));
+      await aroundSnapshots(databaseNames, () => this.#takeSnapshots(copies));
     });
   }
 
   /** Begins the snapshots, and watches the offsets of routine loads until StarRocks has taken theirs. */
-  async #takeSnapshots(due: readonly DatabaseCopy[]): Promise<void> {
+  async #takeSnapshots(copies: readonly DatabaseCopy[]): Promise<void> {
     const { reportActivity, signal } = this.#context;
     const readOffsets = async (): Promise<void> => {
-      for (const copy of due) await copy.readOffsets();
+      for (const copy of copies) await copy.readOffsets();
     };
-    for (const copy of due) {
+
+    for (const copy of copies) {
       if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED_PROBLEM);
+
       reportActivity(`beginning with ${copy.database.name}`);
       await copy.begin();
-      await this.#save();
+      await this.#saveProgress();
       await readOffsets();
     }
-    for (let round = 0; round < OFFSET_READINGS && due.some(copy => copy.awaitsOffsets); round++) {
+
+    for (let round = 0; round < OFFSET_READINGS && copies.some(copy => copy.awaitsOffsets); round++) {
       await waitForNextOffsetReading(this.#context);
       await readOffsets();
     }
-    await this.#save();
+    await this.#saveProgress();
   }
 
-  #save(): Promise<void> {
-    return this.#progressRecord.save(
-      new Map(
-        this.#copies.flatMap(({ database, startedSnapshot }) =>
-          startedSnapshot ? [[database.name, startedSnapshot]] : [],
-        ),
+  #saveProgress(): Promise<void> {
+    const snapshotsByDatabase = new Map(
+      this.#copies.flatMap(({ database, startedSnapshot }) =>
+        startedSnapshot ? [[database.name, startedSnapshot]] : [],
       ),
     );
+    return this.#progressRecord.save(snapshotsByDatabase);
   }
 
-  #text(): string {
-    const open = this.#open;
-    const what = open.length === 1 ? open[0]?.database.name : plural(open.length, 'database');
-    const uploads = open.some(copy => copy.isUploading);
-    const [error] = open.flatMap(copy => copy.subtaskError ?? []);
+  #activityText(): string {
+    const openCopies = this.#openCopies;
+    const subject = openCopies.length === 1 ? openCopies[0]?.database.name : plural(openCopies.length, 'database');
+
     const { uploadedBytes } = this.#meter;
-    const doing = uploads
-      ? `uploading${uploadedBytes === null ? '' : `, ${sizeText(uploadedBytes)} so far`}`
-      : open[0]?.activity;
-    return `backing up ${what}: ${doing}${error === undefined ? '' : `; trying again after: ${error}`}`;
+    const uploadText = `uploading${uploadedBytes === null ? '' : `, ${sizeText(uploadedBytes)} so far`}`;
+    const activity = openCopies.some(copy => copy.isUploading) ? uploadText : openCopies[0]?.activity;
+
+    const [error] = openCopies.flatMap(copy => copy.subtaskError ?? []);
+    const retryText = error === undefined ? '' : `; trying again after: ${error}`;
+    return `backing up ${subject}: ${activity}${retryText}`;
   }
 }
 
 const isCopied = ({ result }: DatabaseCopy): boolean => result !== null && !('error' in result);
 
-const refusedUpload = (why: string): DeployError =>
+const uploadRefusedError = (why: string): DeployError =>
   new DeployError({
     code: 'E_STORAGE',
     step: 'backup',
@@ -159,43 +179,46 @@ class UploadMeter {
   #lastMeasuredAt = performance.now();
   #lastMeasurementMs = 0;
 
-  constructor(to: DatabaseCopyContext) {
-    this.#context = to;
+  constructor(context: DatabaseCopyContext) {
+    this.#context = context;
   }
 
   /**
    * Measures the upload if a measurement is due.
-   * @param stillMs for how long no progress was seen. A long stall makes measurements more frequent, because a large
+   * @param stalledMs for how long no progress was seen. A long stall makes measurements more frequent, because a large
    * tablet shows its progress only in the bucket
    */
-  async measure(copies: readonly DatabaseCopy[], stillMs: number): Promise<void> {
-    const { polling } = this.#context;
-    const restMs = Math.max(POLLS_PER_READING * polling.pollMs, PAUSE_FACTOR * this.#lastMeasurementMs);
-    const begun = performance.now();
-    if (!copies.some(copy => copy.isUploading)) this.#lastMeasuredAt = begun;
-    if (
-      begun - this.#lastMeasuredAt <
-      (stillMs < polling.stallLimitMs / 2 ? restMs : Math.min(restMs, polling.stallLimitMs / 4))
-    )
-      return;
+  async measure(copies: readonly DatabaseCopy[], stalledMs: number): Promise<void> {
+    const { pollMs, stallLimitMs } = this.#context.polling;
+    const usualPauseMs = Math.max(POLLS_PER_READING * pollMs, PAUSE_FACTOR * this.#lastMeasurementMs);
+    const pauseMs = stalledMs < stallLimitMs / 2 ? usualPauseMs : Math.min(usualPauseMs, stallLimitMs / 4);
+
+    const startedAt = performance.now();
+    if (!copies.some(copy => copy.isUploading)) this.#lastMeasuredAt = startedAt;
+    if (startedAt - this.#lastMeasuredAt < pauseMs) return;
+
     let bytes = 0;
-    for (const copy of copies) bytes += await this.#sizeOf(copy);
+    for (const copy of copies) bytes += await this.#uploadedBytesOf(copy);
     this.uploadedBytes = bytes;
     this.#lastMeasuredAt = performance.now();
-    this.#lastMeasurementMs = this.#lastMeasuredAt - begun;
+    this.#lastMeasurementMs = this.#lastMeasuredAt - startedAt;
   }
 
-  async #sizeOf({ startedSnapshot, result }: DatabaseCopy): Promise<number> {
+  async #uploadedBytesOf({ startedSnapshot, result }: DatabaseCopy): Promise<number> {
     if (startedSnapshot === null) return 0;
-    const before = this.#sizeBySnapshot.get(startedSnapshot.snapshot);
-    if (before?.isSnapshotFinished === true) return before.bytes;
+
+    const { snapshot } = startedSnapshot;
+    const lastSize = this.#sizeBySnapshot.get(snapshot);
+    if (lastSize?.isSnapshotFinished === true) return lastSize.bytes;
+
     // A failed listing must not fail the copy.
-    const bytes = (await nullOnDeployError(this.#bytesOf(startedSnapshot.snapshot))) ?? before?.bytes ?? 0;
-    this.#sizeBySnapshot.set(startedSnapshot.snapshot, { bytes, isSnapshotFinished: result !== null });
+    const listedBytes = await nullOnDeployError(this.#sumObjectSizes(snapshot));
+    const bytes = listedBytes ?? lastSize?.bytes ?? 0;
+    this.#sizeBySnapshot.set(snapshot, { bytes, isSnapshotFinished: result !== null });
     return bytes;
   }
 
-  async #bytesOf(snapshot: string): Promise<number> {
+  async #sumObjectSizes(snapshot: string): Promise<number> {
     let bytes = 0;
     for await (const page of this.#context.bucket.snapshotObjects(snapshot)) for (const { size } of page) bytes += size;
     return bytes;
@@ -206,5 +229,6 @@ function sizeText(bytes: number): string {
   const units = ['B', 'KB', 'MB', 'GB', 'TB'];
   const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   const amount = bytes / 1024 ** power;
-  return `${amount.toFixed(power > 0 && amount < 100 ? 1 : 0)} ${units[power]}`;
+  const decimals = power > 0 && amount < 100 ? 1 : 0;
+  return `${amount.toFixed(decimals)} ${units[power]}`;
 }

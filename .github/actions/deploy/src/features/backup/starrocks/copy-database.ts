@@ -33,7 +33,7 @@ export interface BackupOrRestoreJobContext {
   readonly repository: string;
   /** Runs `work` under the cluster's lock, so that no deploy runs meanwhile. */
   readonly runUnderLock: <T>(work: () => Promise<T>) => Promise<T>;
-  readonly reportActivity: (what: string) => void;
+  readonly reportActivity: (activity: string) => void;
   readonly signal: AbortSignal;
   readonly polling: JobPollingSettings;
 }
@@ -68,10 +68,10 @@ interface CopyFailure {
   readonly uploadError?: string;
 }
 
-const TRIES = 2;
+const MAX_TRIES = 2;
 /**
  * How long a backup job may show no progress and no error while the BEs take or upload the snapshot, as a multiple of
- * `JobPollingSettings.stillMs`. The job's other phases run on the leader FE and take only seconds.
+ * `JobPollingSettings.stallLimitMs`. The job's other phases run on the leader FE and take only seconds.
  */
 const BE_WORK_FACTOR = 6;
 
@@ -99,13 +99,13 @@ export class DatabaseCopy {
   #failureCount = 0;
   readonly #offsetReader: OffsetReader;
 
-  /** @param begun the snapshot that an interrupted run began, if any */
-  constructor(database: DatabaseWithTables, begun: StartedSnapshot | null, to: DatabaseCopyContext) {
+  /** @param resumed the snapshot that an interrupted run began, if any */
+  constructor(database: DatabaseWithTables, resumed: StartedSnapshot | null, context: DatabaseCopyContext) {
     this.database = database;
-    this.startedSnapshot = begun;
-    this.#context = to;
-    this.#offsetReader = new OffsetReader(to.sql, database);
-    this.#selection = new SnapshotSelection([...database.tables, ...(begun?.tables ?? [])]);
+    this.startedSnapshot = resumed;
+    this.#context = context;
+    this.#offsetReader = new OffsetReader(context.sql, database);
+    this.#selection = new SnapshotSelection([...database.tables, ...(resumed?.tables ?? [])]);
   }
 
   get #isResumed(): boolean {
@@ -123,29 +123,32 @@ export class DatabaseCopy {
 
   /** Reads the state of the database's latest backup job from SHOW BACKUP. */
   readJobRow(): Promise<void> {
-    return this.#alone(async () => {
+    return this.#isolateFailure(async () => {
       this.#jobRow = await lastBackupJob(this.#context.sql, this.database);
     });
   }
 
   /**
    * Acts on the job state that `readJobRow` has read: keeps waiting, finishes the copy, retries it or gives up.
-   * @param stillMs for how long no job has made progress
+   * @param stalledMs for how long no job has made progress
    */
-  handleJobRow(stillMs: number): Promise<void> {
-    return this.#alone(() =>
-      this.startedSnapshot === null ? this.#awaitTurn(stillMs) : this.#follow(this.startedSnapshot, stillMs),
-    );
+  handleJobRow(stalledMs: number): Promise<void> {
+    return this.#isolateFailure(() => {
+      if (this.startedSnapshot === null) return this.#awaitOtherJob(stalledMs);
+      return this.#followJob(this.startedSnapshot, stalledMs);
+    });
   }
 
   begin(): Promise<void> {
-    return this.#alone(async () => {
+    return this.#isolateFailure(async () => {
+      const { sql, loadedDatabases } = this.#context;
       this.isReadyForSnapshot = false;
-      this.#schemas ??= await readTableSchemas(this.#context.sql, this.database.name, this.database.tables);
-      const offsets = this.#context.loadedDatabases.has(this.database.name) && (await this.#offsetsBeforeSnapshot());
-      const begun = await beginSnapshot(this.database, this.#context, this.#selection);
-      if (begun === null) this.activity = 'waiting for tables that are being rebuilt';
-      else this.startedSnapshot = { ...begun, schemas: this.#schemas, ...(offsets && { offsets }) };
+      this.#schemas ??= await readTableSchemas(sql, this.database.name, this.database.tables);
+      const offsets = loadedDatabases.has(this.database.name) ? await this.#offsetsBeforeSnapshot() : null;
+
+      const started = await beginSnapshot(this.database, this.#context, this.#selection);
+      if (started === null) this.activity = 'waiting for tables that are being rebuilt';
+      else this.startedSnapshot = { ...started, schemas: this.#schemas, ...(offsets && { offsets }) };
     });
   }
 
@@ -166,29 +169,37 @@ export class DatabaseCopy {
 
   /** Moves the bounds of the offsets closer to the moment of the snapshot. */
   readOffsets(): Promise<void> {
-    return this.#alone(async () => {
-      const begun = this.startedSnapshot;
-      if (begun === null || !this.awaitsOffsets) return;
+    return this.#isolateFailure(async () => {
+      const started = this.startedSnapshot;
+      if (started === null || !this.awaitsOffsets) return;
+
       const before = await this.#offsetReader.published();
       const row = await lastBackupJob(this.#context.sql, this.database);
-      if (row?.['SnapshotName'] !== begun.snapshot || !isBeforeSnapshot(row)) await this.#withOffsetsAfter(begun, row);
-      else if (before !== null) this.startedSnapshot = { ...begun, offsets: { before } };
+
+      const isSnapshotAhead = row?.['SnapshotName'] === started.snapshot && isBeforeSnapshot(row);
+      if (!isSnapshotAhead) await this.#recordOffsetsAfterSnapshot(started, row);
+      else if (before !== null) this.startedSnapshot = { ...started, offsets: { before } };
     });
   }
 
-  async #withOffsetsAfter(begun: StartedSnapshot, row: SqlRow | undefined): Promise<StartedSnapshot> {
-    const { before, job: earlier } = begun.offsets ?? {};
-    const isOwn = row?.['SnapshotName'] === begun.snapshot;
-    const job = (isOwn && row['JobId']) || '';
-    if (begun.offsets === undefined || (isOwn && row['State'] === 'PENDING') || job === earlier) return begun;
+  async #recordOffsetsAfterSnapshot(started: StartedSnapshot, row: SqlRow | undefined): Promise<StartedSnapshot> {
+    if (started.offsets === undefined) return started;
+
+    const { before, job: recordedJobId } = started.offsets;
+    const isOwnJob = row?.['SnapshotName'] === started.snapshot;
+    const jobId = (isOwnJob && row['JobId']) || '';
+    const isPending = isOwnJob && row['State'] === 'PENDING';
+    if (isPending || jobId === recordedJobId) return started;
+
     const after = await this.#offsetReader.committed();
-    this.startedSnapshot = { ...begun, offsets: { job, ...(before && { before }), ...(after && { after }) } };
+    this.startedSnapshot = { ...started, offsets: { job: jobId, ...(before && { before }), ...(after && { after }) } };
     return this.startedSnapshot;
   }
 
   /** Runs `work`. An error that concerns only this database ends its copy, and leaves the others running. */
-  async #alone(work: () => Promise<void>): Promise<void> {
+  async #isolateFailure(work: () => Promise<void>): Promise<void> {
     if (this.result !== null) return;
+
     try {
       await work();
     } catch (error) {
@@ -201,127 +212,158 @@ export class DatabaseCopy {
   }
 
   /** Waits for any other backup job of this database, because StarRocks runs only one at a time. */
-  async #awaitTurn(stillMs: number): Promise<void> {
+  async #awaitOtherJob(stalledMs: number): Promise<void> {
     const row = this.#jobRow;
     this.isReadyForSnapshot = row === undefined || !isJobRunning(row);
     if (row === undefined || this.isReadyForSnapshot) return;
-    const { SnapshotName: other = '', State: state } = row;
-    this.activity = `waiting until the backup ${other} has ended`;
-    const why = this.#overdue(row, stillMs);
+
+    const { SnapshotName: otherSnapshot = '', State: state } = row;
+    this.activity = `waiting until the backup ${otherSnapshot} has ended`;
+    const why = this.#stallReason(row, stalledMs);
     if (why === null) return;
+
     // Cancel a stalled pending job if this program named its snapshot. FE metadata that was restored from a backup
     // still contains the job of that backup, which would stay pending for ever.
-    if (state === 'PENDING' && snapshotStartTime(other) !== null) return this.#cancel();
+    if (state === 'PENDING' && snapshotStartTime(otherSnapshot) !== null) return this.#cancelJob();
+
     const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
-    throw new DatabaseNotCopiedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
+    throw new DatabaseNotCopiedError(this.database, `the backup ${otherSnapshot} is in the way, and ${why}`, hint);
   }
 
-  async #follow(started: StartedSnapshot, stillMs: number): Promise<void> {
+  async #followJob(snapshotSoFar: StartedSnapshot, stalledMs: number): Promise<void> {
     const row = this.#jobRow;
-    const begun = await this.#withOffsetsAfter(started, row);
-    const now =
-      row?.['SnapshotName'] === begun.snapshot ? jobProgress(row, stillMs >= this.#context.polling.stallLimitMs) : null;
+    const started = await this.#recordOffsetsAfterSnapshot(snapshotSoFar, row);
+
     // If the job is no longer shown, look for its snapshot in the bucket: StarRocks remembers only a database's last
     // job.
-    if (row === undefined || now === null)
-      return this.#finish(begun, 'another backup or a restore has taken its place');
-    if (now.kind === 'finished') return this.#finish(begun, 'the bucket does not have it');
-    if (now.kind === 'cancelled') return this.#afterCancellation(now.why);
-    if (now.kind !== 'running') return this.#giveUp(now.why, row);
+    if (row?.['SnapshotName'] !== started.snapshot)
+      return this.#finishCopy(started, 'another backup or a restore has taken its place');
+
+    const progress = jobProgress(row, stalledMs >= this.#context.polling.stallLimitMs);
+    if (progress.kind === 'finished') return this.#finishCopy(started, 'the bucket does not have it');
+    if (progress.kind === 'cancelled') return this.#retryAfterCancellation(progress.why);
+    if (progress.kind !== 'running') return this.#cancelHangingJob(progress.why, row);
+
     // A BE repeats this task for ever if it has deleted the tablet of an overwritten partition (snapshot_manager.cpp).
-    if (row['State'] === 'SNAPSHOTING' && now.error?.includes('tablet not found') === true) {
-      await this.#cancel();
-      return this.#afterSetback([], now.error);
+    if (row['State'] === 'SNAPSHOTING' && progress.error?.includes('tablet not found') === true) {
+      await this.#cancelJob();
+      return this.#retryAfterTableChange([], progress.error);
     }
-    const overdue = this.#overdue(row, stillMs);
-    if (overdue !== null) {
-      await this.#cancel();
-      return this.#again(overdue);
+
+    const stallReason = this.#stallReason(row, stalledMs);
+    if (stallReason !== null) {
+      await this.#cancelJob();
+      return this.#retrySnapshot(stallReason);
     }
-    [this.activity, this.subtaskError] = [now.activity, now.error];
+
+    this.activity = progress.activity;
+    this.subtaskError = progress.error;
+
     // Count the rows as soon as the job is past PENDING and SNAPSHOTING: the snapshot has just been taken then, and
     // only the upload remains.
-    if (!/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '')) await this.#counted(begun);
+    const isSnapshotTaken = !/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '');
+    if (isSnapshotTaken) await this.#countRowsOnce(started);
   }
 
   /** Returns a reason if the job has stalled for too long, even without an error; otherwise null. */
-  #overdue({ State: state = '' }: SqlRow, stillMs: number): string | null {
-    const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? BE_WORK_FACTOR : 1) * this.#context.polling.stallLimitMs;
-    return stillMs < limitMs ? null : `it has stayed in ${state} without progress for ${roughDuration(limitMs / 1000)}`;
+  #stallReason({ State: state = '' }: SqlRow, stalledMs: number): string | null {
+    const isWorkOfBackends = /^(SNAPSHOTING|UPLOADING)$/.test(state);
+    const limitMs = (isWorkOfBackends ? BE_WORK_FACTOR : 1) * this.#context.polling.stallLimitMs;
+    if (stalledMs < limitMs) return null;
+    return `it has stayed in ${state} without progress for ${roughDuration(limitMs / 1000)}`;
   }
 
-  async #giveUp(why: string, { State: state }: SqlRow): Promise<void> {
-    await this.#cancel();
-    if (state !== 'UPLOADING') return this.#again(why);
+  /** Cancels the job. An upload that hangs ends the copy; any other phase gets a retry. */
+  async #cancelHangingJob(why: string, { State: state }: SqlRow): Promise<void> {
+    await this.#cancelJob();
+    if (state !== 'UPLOADING') return this.#retrySnapshot(why);
+
     this.result = { error: new DatabaseNotCopiedError(this.database, why, BUCKET_ACCESS_HINT), uploadError: why };
   }
 
-  async #cancel(): Promise<void> {
+  async #cancelJob(): Promise<void> {
     await this.#context.sql.query(`CANCEL BACKUP FROM ${sqlName(this.database.name)}`);
   }
 
-  #afterCancellation(why: string): void {
-    const vanished = vanishedTableIn(why);
-    if (vanished === undefined) this.#again(why);
-    else this.#afterSetback([vanished], why);
+  #retryAfterCancellation(why: string): void {
+    const vanishedTable = vanishedTableIn(why);
+    if (vanishedTable === undefined) this.#retrySnapshot(why);
+    else this.#retryAfterTableChange([vanishedTable], why);
   }
 
-  #afterSetback(culprits: readonly string[], why: string): void {
-    if (!this.#selection.noteSetback(culprits, REBUILT_MESSAGE)) throw new DatabaseNotCopiedError(this.database, why);
+  #retryAfterTableChange(changedTables: readonly string[], why: string): void {
+    const mayRetry = this.#selection.noteSetback(changedTables, REBUILT_MESSAGE);
+    if (!mayRetry) throw new DatabaseNotCopiedError(this.database, why);
+
     this.#forgetSnapshot();
   }
 
-  #again(why: string): void {
-    if (!this.#isResumed && ++this.#failureCount >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
+  #retrySnapshot(why: string): void {
+    // The snapshot of an earlier run does not count as a try of this run.
+    if (!this.#isResumed) {
+      this.#failureCount++;
+      if (this.#failureCount >= MAX_TRIES) throw new DatabaseNotCopiedError(this.database, why);
+    }
+
     this.#forgetSnapshot();
   }
 
   #forgetSnapshot(): void {
-    [this.startedSnapshot, this.activity, this.subtaskError] = [null, 'beginning again', null];
+    this.startedSnapshot = null;
+    this.activity = 'beginning again';
+    this.subtaskError = null;
   }
 
-  async #counted(begun: StartedSnapshot): Promise<StartedSnapshot> {
-    if (begun.rows !== undefined) return begun;
-    const [{ sql, earlierCountsByDatabase }, { name }] = [this.#context, this.database];
-    const now = Object.entries(await readTableSchemas(sql, name, begun.tables));
-    const schemas = Object.fromEntries(now.filter(([table, one]) => `${begun.schemas?.[table]}` === `${one}`));
-    const earlier = earlierCountsByDatabase.get(name);
-    const known = earlier === undefined ? {} : { rowsOf: rowsOfUnchanged(earlier, schemas) };
-    const { counts: rows, failuresByTable: uncounted } = await countPartitionRows(sql, name, begun.tables, known);
-    this.startedSnapshot = { ...begun, schemas, rows, uncounted };
+  async #countRowsOnce(started: StartedSnapshot): Promise<StartedSnapshot> {
+    if (started.rows !== undefined) return started;
+
+    const { sql, earlierCountsByDatabase } = this.#context;
+    const { name } = this.database;
+    const liveSchemas = await readTableSchemas(sql, name, started.tables);
+    const unchangedSchemas = Object.fromEntries(
+      Object.entries(liveSchemas).filter(([table, schema]) => `${started.schemas?.[table]}` === `${schema}`),
+    );
+
+    const earlierCounts = earlierCountsByDatabase.get(name);
+    const known = earlierCounts === undefined ? {} : { rowsOf: rowsOfUnchanged(earlierCounts, unchangedSchemas) };
+    const { counts, failuresByTable } = await countPartitionRows(sql, name, started.tables, known);
+
+    this.startedSnapshot = { ...started, schemas: unchangedSchemas, rows: counts, uncounted: failuresByTable };
     return this.startedSnapshot;
   }
 
   /**
    * Ends the copy by reading from the bucket which tables and partition versions the snapshot holds.
-   * @param absent the reason to give if the bucket does not have the snapshot
+   * @param whyIfAbsent the reason to give if the bucket does not have the snapshot
    */
-  async #finish(begun: StartedSnapshot, absent: string): Promise<void> {
-    const { snapshot } = begun;
+  async #finishCopy(started: StartedSnapshot, whyIfAbsent: string): Promise<void> {
+    const { snapshot } = started;
     const info = await readSnapshotInfo(this.#context.bucket, snapshot);
-    if (info === null) return this.#again(absent);
-    const { timestamp } = info;
-    const spoilt = tablesWithGarbledNames(info, begun.tables);
-    if (spoilt !== null) {
-      this.#selection.exclude(spoilt, LEADER_LACKS_UTF_8_MESSAGE);
-      return this.#again(LEADER_LACKS_UTF_8_MESSAGE);
+    if (info === null) return this.#retrySnapshot(whyIfAbsent);
+
+    const garbledTables = tablesWithGarbledNames(info, started.tables);
+    if (garbledTables !== null) {
+      this.#selection.exclude(garbledTables, LEADER_LACKS_UTF_8_MESSAGE);
+      return this.#retrySnapshot(LEADER_LACKS_UTF_8_MESSAGE);
     }
+
     const versions = snapshotPartitionVersions(info);
-    const absentees = begun.tables.filter(table => !versions.has(table));
-    const { schemas = {}, rows = {}, uncounted = {} } = await this.#counted(begun);
+    const absentTables = started.tables.filter(table => !versions.has(table));
+    const { schemas = {}, rows = {}, uncounted = {} } = await this.#countRowsOnce(started);
+
     this.result = {
       schemas,
       uncounted,
       snapshot,
-      timestamp,
-      ...(begun.offsets && { offsets: offsetBoundsByJob(begun.offsets) }),
+      timestamp: info.timestamp,
+      ...(started.offsets && { offsets: offsetBoundsByJob(started.offsets) }),
       as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
       wasResumed: this.#isResumed,
-      tables: begun.tables.filter(table => versions.has(table)),
+      tables: started.tables.filter(table => versions.has(table)),
       rowCounts: stillValidRowCounts(rows, versions),
       missing: [
-        ...begun.missing,
-        ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why: REBUILT_MESSAGE })),
+        ...started.missing,
+        ...absentTables.map(table => ({ what: `${this.database.name}.${table}`, why: REBUILT_MESSAGE })),
       ],
     };
   }

@@ -26,9 +26,9 @@ const subPartitionOf = (row: SqlRow): SubPartition => ({
 });
 
 /** Combines the versions of a partition's sub-partitions. A growing partition gets several of them. */
-export const combineSubPartitionVersions = (parts: readonly SubPartition[]): PartitionVersion => ({
-  version: parts.reduce((sum, { version }) => sum + version - 1, 1),
-  subPartitionIds: parts
+export const combineSubPartitionVersions = (subPartitions: readonly SubPartition[]): PartitionVersion => ({
+  version: subPartitions.reduce((sum, { version }) => sum + version - 1, 1),
+  subPartitionIds: subPartitions
     .map(({ id }) => id)
     .toSorted((a, b) => a - b)
     .join(' '),
@@ -43,8 +43,10 @@ const readPartitionRows = (sql: BackupSql, database: string): Promise<SqlRow[]> 
   );
 
 /** Returns the tables that have a temporary partition, as during an INSERT OVERWRITE. @throws SqlFailure */
-export const readTablesWithTemporaryPartitions = async (sql: BackupSql, database: string): Promise<string[]> =>
-  (await readPartitionRows(sql, database)).filter(row => row['IS_TEMP'] === '1').map(row => row['TABLE_NAME'] ?? '');
+export async function readTablesWithTemporaryPartitions(sql: BackupSql, database: string): Promise<string[]> {
+  const rows = await readPartitionRows(sql, database);
+  return rows.filter(row => row['IS_TEMP'] === '1').map(row => row['TABLE_NAME'] ?? '');
+}
 
 /** A sub-partition with a load that is committed, but not yet visible. */
 export interface UnpublishedPartition extends SubPartition {
@@ -52,34 +54,41 @@ export interface UnpublishedPartition extends SubPartition {
   readonly table: string;
 }
 
-/** Returns each with its visible version. @throws SqlFailure */
-export const readUnpublishedPartitions = async (sql: BackupSql, database: string): Promise<UnpublishedPartition[]> =>
-  (await readPartitionRows(sql, database))
+/** Returns the unpublished sub-partitions of a database, each with its visible version. @throws SqlFailure */
+export async function readUnpublishedPartitions(sql: BackupSql, database: string): Promise<UnpublishedPartition[]> {
+  const rows = await readPartitionRows(sql, database);
+  return rows
     .filter(row => Number(row['NEXT_VERSION']) > Number(row['VISIBLE_VERSION']) + 1)
     .map(row => ({ database, table: row['TABLE_NAME'] ?? '', ...subPartitionOf(row) }));
+}
 
 /** Returns the partitions of a database by table, without temporary ones. @throws SqlFailure */
 export async function readPartitions(sql: BackupSql, database: string): Promise<ReadonlyMap<string, Partitions>> {
-  const kept = (await readPartitionRows(sql, database))
+  const rows = await readPartitionRows(sql, database);
+  const regularRows = rows
     .filter(row => row['IS_TEMP'] !== '1' && row['PARTITION_NAME'] !== PLACEHOLDER_PARTITION_NAME)
     .toSorted((a, b) => Number(a['PARTITION_ID']) - Number(b['PARTITION_ID']));
-  const tables = groupBy(kept, row => row['TABLE_NAME'] ?? '');
-  return new Map([...tables].map(([table, own]) => [table, partitionsIn(own)]));
+
+  const rowsByTable = groupBy(regularRows, row => row['TABLE_NAME'] ?? '');
+  return new Map([...rowsByTable].map(([table, tableRows]) => [table, partitionsIn(tableRows)]));
 }
 
 /** Older releases show a size with its unit. */
 const sizeOf = ({ DATA_SIZE: size = '' }: SqlRow): number => parseStarRocksByteSize(size) ?? (Number(size) || 0);
 
-/** @param rows the rows of one table, one for each sub-partition */
-const partitionsIn = (rows: readonly SqlRow[]): Partitions =>
-  new Map(
-    [...groupBy(rows, row => row['PARTITION_NAME'] ?? '')].map(([name, own]) => {
-      const parts = own.map(subPartitionOf);
-      const times = own.map(row => row['VISIBLE_VERSION_TIME'] ?? '');
-      const bytes = own.reduce((sum, row) => sum + sizeOf(row), 0);
-      return [name, { ...combineSubPartitionVersions(parts), bytes, writtenAt: times.toSorted().at(-1) ?? '' }];
+/** @param tableRows the rows of one table, one for each sub-partition */
+function partitionsIn(tableRows: readonly SqlRow[]): Partitions {
+  const rowsByPartition = groupBy(tableRows, row => row['PARTITION_NAME'] ?? '');
+
+  return new Map(
+    [...rowsByPartition].map(([name, rows]) => {
+      const version = combineSubPartitionVersions(rows.map(subPartitionOf));
+      const bytes = rows.reduce((sum, row) => sum + sizeOf(row), 0);
+      const writeTimes = rows.map(row => row['VISIBLE_VERSION_TIME'] ?? '');
+      return [name, { ...version, bytes, writtenAt: writeTimes.toSorted().at(-1) ?? '' }];
     }),
   );
+}
 
 /** Returns a table's columns with their types. @throws SqlFailure */
 export async function readColumnTypes(sql: BackupSql, database: string, table: string): Promise<Map<string, string>> {
@@ -93,25 +102,28 @@ async function readTableIdsAndSchemas(
   database: string,
   names: readonly string[],
 ): Promise<Omit<LiveTable, 'partitions'>[]> {
-  const there = (await listDatabases(sql)).find(({ name }) => name === database);
-  if (there === undefined) return [];
-  const wanted = new Set(names);
-  const found: Omit<LiveTable, 'partitions'>[] = [];
-  for (const { table: name, procPath } of await readDataTables(sql, there)) {
-    if (!wanted.has(name)) continue;
-    const types = [...(await readColumnTypes(sql, database, name).catch(emptyRowsOnNotFoundError))];
-    const [base] = await sql.query(`SHOW PROC '/dbs/${procPath}/index_schema'`).catch(emptyRowsOnNotFoundError);
+  const listedDatabase = (await listDatabases(sql)).find(({ name }) => name === database);
+  if (listedDatabase === undefined) return [];
+
+  const wantedNames = new Set(names);
+  const tables: Omit<LiveTable, 'partitions'>[] = [];
+  for (const { table: name, procPath } of await readDataTables(sql, listedDatabase)) {
+    if (!wantedNames.has(name)) continue;
+
+    const columnTypes = [...(await readColumnTypes(sql, database, name).catch(emptyRowsOnNotFoundError))];
+    const [baseIndex] = await sql.query(`SHOW PROC '/dbs/${procPath}/index_schema'`).catch(emptyRowsOnNotFoundError);
     // Somebody has dropped or renamed the table since it was listed.
-    if (types.length === 0 || base === undefined) continue;
+    if (columnTypes.length === 0 || baseIndex === undefined) continue;
+
     // Leave out the lengths of types, which releases show in different ways.
-    const columns = types.map(([column, type]) => [column, type.replaceAll(/\(.*?\)/g, '')]);
-    found.push({
+    const columns = columnTypes.map(([column, type]) => [column, type.replaceAll(/\(.*?\)/g, '')]);
+    tables.push({
       name,
       id: Number(procPath.split('/')[1]),
-      schema: [shortDigest(columns), Number(base['SchemaVersion'])],
+      schema: [shortDigest(columns), Number(baseIndex['SchemaVersion'])],
     });
   }
-  return found;
+  return tables;
 }
 
 /**
@@ -124,7 +136,7 @@ export const readTableSchemas = (
   names: readonly string[],
 ): Promise<Record<string, TableSchema>> =>
   readTableIdsAndSchemas(sql, database, names).then(
-    all => Object.fromEntries(all.map(({ name, schema }) => [name, schema])),
+    tables => Object.fromEntries(tables.map(({ name, schema }) => [name, schema])),
     error => (isSqlRefusal(error) ? {} : Promise.reject(error)),
   );
 
@@ -136,5 +148,5 @@ export async function readLiveTables(
 ): Promise<ReadonlyMap<string, LiveTable>> {
   const tables = await readTableIdsAndSchemas(sql, database, names);
   const partitions = await readPartitions(sql, database);
-  return new Map(tables.map(one => [one.name, { ...one, partitions: partitions.get(one.name) ?? new Map() }]));
+  return new Map(tables.map(table => [table.name, { ...table, partitions: partitions.get(table.name) ?? new Map() }]));
 }

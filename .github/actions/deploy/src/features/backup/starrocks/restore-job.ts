@@ -25,32 +25,39 @@ export interface RestoreContext extends BackupOrRestoreJobContext {
  */
 export async function beginRestore(
   plan: RestorePlan,
-  to: RestoreContext,
+  context: RestoreContext,
   announce?: (earlierJob: string) => Promise<void>,
 ): Promise<void> {
-  const { sql, runUnderLock } = to;
+  const { sql, runUnderLock } = context;
+  const { targetDatabase } = plan;
+
   await runUnderLock(async () => {
-    await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.targetDatabase)}`);
+    await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(targetDatabase)}`);
+
     // Check again that the target names are free: hours may have passed since planning, and RESTORE overwrites existing
     // tables.
-    const there = [...((await readExistingTables(sql, plan.targetDatabase)).get(plan.targetDatabase)?.keys() ?? [])];
-    const taken = plan.isWholeDatabase
-      ? there
-      : plan.tables.map(table => table.restoredName).filter(name => there.includes(name));
-    if (taken[0] !== undefined)
-      throw notRestoredError(plan, `somebody has created ${plan.targetDatabase}.${taken[0]} meanwhile`);
-    const earlier = await readRestoreJob(sql, plan.targetDatabase);
-    if (earlier?.state === 'running')
-      throw notRestoredError(plan, `another restore into ${plan.targetDatabase} is running`);
-    await announce?.(restoreJobKey(earlier));
+    const tablesByDatabase = await readExistingTables(sql, targetDatabase);
+    const existingNames = [...(tablesByDatabase.get(targetDatabase)?.keys() ?? [])];
+    const [takenName] = plan.isWholeDatabase
+      ? existingNames
+      : plan.tables.map(table => table.restoredName).filter(name => existingNames.includes(name));
+    if (takenName !== undefined)
+      throw notRestoredError(plan, `somebody has created ${targetDatabase}.${takenName} meanwhile`);
+
+    const earlierJob = await readRestoreJob(sql, targetDatabase);
+    if (earlierJob?.state === 'running')
+      throw notRestoredError(plan, `another restore into ${targetDatabase} is running`);
+
+    await announce?.(restoreJobKey(earlierJob));
     // Never send it twice: once the first job has ended, a second one would overwrite its tables.
-    await sql.once(restoreStatement(plan, to)).catch(async error => {
-      if (restoreJobKey(await readRestoreJob(sql, plan.targetDatabase)) === restoreJobKey(earlier)) throw error;
+    await sql.once(restoreStatement(plan, context)).catch(async error => {
+      const lastJob = await readRestoreJob(sql, targetDatabase);
+      const hasStarted = restoreJobKey(lastJob) !== restoreJobKey(earlierJob);
+      if (!hasStarted) throw error;
     });
   }).catch(error => {
-    throw error instanceof SqlFailure && error.kind === 'refused'
-      ? notRestoredError(plan, bareStarRocksErrorText(error.message))
-      : error;
+    const isRefusal = error instanceof SqlFailure && error.kind === 'refused';
+    throw isRefusal ? notRestoredError(plan, bareStarRocksErrorText(error.message)) : error;
   });
 }
 
@@ -67,6 +74,7 @@ function restoreStatement(plan: RestorePlan, { repository, replicaCount }: Resto
     replication_num: String(replicaCount),
     timeout: String(BACKUP_JOB_TIMEOUT_SECONDS),
   };
+
   return [
     `RESTORE SNAPSHOT ${sqlName(plan.targetDatabase, plan.snapshot)} FROM ${sqlName(repository)}`,
     ...(plan.isWholeDatabase ? [] : [`ON (${tables.join(', ')})`]),
@@ -99,8 +107,8 @@ const MISSING_FILE_ERROR =
   /No such file or directory|get nothing from remote path|fail to find header or meta file|file: \S+ does not exist|snapshot file is missing/;
 
 /**
- * How long a restore job may stay in PENDING, as a multiple of `JobPollingSettings.stillMs`. It needs extra time there,
- * because StarRocks creates all tablets in that state.
+ * How long a restore job may stay in PENDING, as a multiple of `JobPollingSettings.stallLimitMs`. It needs extra time
+ * there, because StarRocks creates all tablets in that state.
  */
 const PENDING_FACTOR = 6;
 
@@ -108,8 +116,10 @@ const PENDING_FACTOR = 6;
  * Returns the SHOW RESTORE row of a database's last restore job; undefined if there was none. Asks the leader FE,
  * because only the leader knows the job's subtasks.
  */
-const lastRestoreJob = async (sql: BackupSql, database: string): Promise<SqlRow | undefined> =>
-  (await sql.ofLeader(`SHOW RESTORE FROM ${sqlName(database)}`))[0];
+async function lastRestoreJob(sql: BackupSql, database: string): Promise<SqlRow | undefined> {
+  const [row] = await sql.ofLeader(`SHOW RESTORE FROM ${sqlName(database)}`);
+  return row;
+}
 
 const showsDownload = (row: SqlRow | undefined, { snapshot }: RestorePlan): boolean =>
   row?.['Label'] === snapshot && /^(DOWNLOAD|DOWNLOADING|COMMIT)$/.test(row['State'] ?? '');
@@ -125,9 +135,14 @@ export const isDownloading = async (sql: BackupSql, plan: RestorePlan): Promise<
 export async function readRestoreJob(sql: BackupSql, database: string): Promise<RestoreJob | undefined> {
   const row = await lastRestoreJob(sql, database);
   if (row === undefined) return undefined;
-  const { JobId: id, Label: snapshot = '', FinishedTime: finished = '' } = row;
-  const state = isJobRunning(row) ? 'running' : row['State'] === 'FINISHED' ? 'finished' : 'cancelled';
-  return { id: Number(id), snapshotName: snapshot, state, finishedAt: finished };
+
+  const { JobId: id, Label: snapshotName = '', FinishedTime: finishedAt = '' } = row;
+  return { id: Number(id), snapshotName, state: restoreJobState(row), finishedAt };
+}
+
+function restoreJobState(row: SqlRow): RestoreJob['state'] {
+  if (isJobRunning(row)) return 'running';
+  return row['State'] === 'FINISHED' ? 'finished' : 'cancelled';
 }
 
 /**
@@ -137,38 +152,47 @@ export async function readRestoreJob(sql: BackupSql, database: string): Promise<
  */
 export async function waitForRestore(
   plan: RestorePlan,
-  {
-    sql,
-    polling,
-    signal,
-    reportActivity,
-  }: Pick<BackupOrRestoreJobContext, 'sql' | 'polling' | 'signal' | 'reportActivity'>,
+  context: Pick<BackupOrRestoreJobContext, 'sql' | 'polling' | 'signal' | 'reportActivity'>,
   whileDownloading?: () => Promise<void>,
 ): Promise<void> {
+  const { sql, polling, signal, reportActivity } = context;
   const { targetDatabase: database, snapshot } = plan;
-  let [sign, since, tasks] = ['', 0, 0];
+  let lastFingerprint = '';
+  let lastProgressAt = 0;
+  let totalTasks = 0;
+
   for (;;) {
     const row = await lastRestoreJob(sql, database);
     if (row?.['Label'] !== snapshot) throw notRestoredError(plan, 'StarRocks shows no such job');
-    if (progressFingerprint(row) !== sign) [sign, since] = [progressFingerprint(row), performance.now()];
-    const stillMs = performance.now() - since;
-    const now = jobProgress(row, stillMs >= polling.stallLimitMs);
-    if (now.kind === 'finished') return;
-    const lost = taskErrors(row).find(error => MISSING_FILE_ERROR.test(error));
+
+    const fingerprint = progressFingerprint(row);
+    if (fingerprint !== lastFingerprint) {
+      lastFingerprint = fingerprint;
+      lastProgressAt = performance.now();
+    }
+    const stalledMs = performance.now() - lastProgressAt;
+    const progress = jobProgress(row, stalledMs >= polling.stallLimitMs);
+    if (progress.kind === 'finished') return;
+
+    const missingFileError = taskErrors(row).find(error => MISSING_FILE_ERROR.test(error));
     const state = row['State'] ?? '';
     const limitMs = state === 'PENDING' ? PENDING_FACTOR * polling.stallLimitMs : 1000 * BACKUP_JOB_TIMEOUT_SECONDS;
-    if (now.kind !== 'running' || lost !== undefined || stillMs >= limitMs) {
-      if (now.kind !== 'cancelled') await sql.query(`CANCEL RESTORE FROM ${sqlName(database)}`);
-      if (lost !== undefined) throw fileMissingError(plan, lost);
-      const stalled = `it stayed in ${state} for ${roughDuration(limitMs / 1000)}`;
-      throw notRestoredError(plan, now.kind === 'running' ? stalled : now.why);
+    const cannotSucceed = progress.kind !== 'running' || missingFileError !== undefined || stalledMs >= limitMs;
+    if (cannotSucceed) {
+      if (progress.kind !== 'cancelled') await sql.query(`CANCEL RESTORE FROM ${sqlName(database)}`);
+      if (missingFileError !== undefined) throw fileMissingError(plan, missingFileError);
+
+      const stallReason = `it stayed in ${state} for ${roughDuration(limitMs / 1000)}`;
+      throw notRestoredError(plan, progress.kind === 'running' ? stallReason : progress.why);
     }
-    const left = state === 'DOWNLOADING' ? unfinishedTasks(row).length : 0;
-    tasks = Math.max(tasks, left);
-    const share = left === 0 || left === tasks ? '' : `, ${Math.floor(100 * (1 - left / tasks))}%`;
-    reportActivity(
-      `restoring ${database}: ${now.error === null ? `${state.toLowerCase()}${share}` : `trying again: ${now.error}`}`,
-    );
+
+    const openTasks = state === 'DOWNLOADING' ? unfinishedTasks(row).length : 0;
+    totalTasks = Math.max(totalTasks, openTasks);
+    const isPartlyDone = openTasks !== 0 && openTasks !== totalTasks;
+    const share = isPartlyDone ? `, ${Math.floor(100 * (1 - openTasks / totalTasks))}%` : '';
+    const activity = progress.error === null ? `${state.toLowerCase()}${share}` : `trying again: ${progress.error}`;
+    reportActivity(`restoring ${database}: ${activity}`);
+
     if (showsDownload(row, plan)) await whileDownloading?.();
     await waitForNextPoll(polling, signal, RESTORE_INTERRUPTED_PROBLEM);
   }

@@ -49,24 +49,29 @@ export async function countPartitionRows(
   try {
     const before = known.partitions ?? (await readPartitions(sql, database));
     const counts: [string, RowCounts[string]][] = [];
-    const failed: { table: string; batch: readonly NamedPartition[]; error: SqlFailure }[] = [];
+    const failedQueries: { table: string; batch: readonly NamedPartition[]; error: SqlFailure }[] = [];
+
     for (const table of tables) {
       const partitions = [...(before.get(table) ?? [])];
-      const rows = knownCounts(table, partitions, known);
-      const open = partitions.filter(([name]) => !rows.has(name));
-      for (let at = 0; at < open.length; at += PARTITIONS_PER_QUERY) {
-        const batch = open.slice(at, at + PARTITIONS_PER_QUERY);
-        const slow = failed.filter(({ error }) => isTooSlow(error))[MAX_SLOW_QUERIES - 1]?.error;
-        const answer = slow ?? (await countRows(sql, { database, table }, batch, known.bytes));
-        if (answer instanceof SqlFailure) failed.push({ table, batch, error: answer });
-        else for (const [name, count] of answer) rows.set(name, count);
+      const countsByPartition = knownCounts(table, partitions, known);
+      const uncounted = partitions.filter(([name]) => !countsByPartition.has(name));
+
+      for (let start = 0; start < uncounted.length; start += PARTITIONS_PER_QUERY) {
+        const batch = uncounted.slice(start, start + PARTITIONS_PER_QUERY);
+        const slowQueries = failedQueries.filter(({ error }) => isTooSlow(error));
+        const finalTimeout = slowQueries[MAX_SLOW_QUERIES - 1]?.error;
+
+        const answer = finalTimeout ?? (await countRows(sql, { database, table }, batch, known.bytes));
+        if (answer instanceof SqlFailure) failedQueries.push({ table, batch, error: answer });
+        else for (const [name, count] of answer) countsByPartition.set(name, count);
       }
-      counts.push([table, Object.fromEntries(rows)]);
+      counts.push([table, Object.fromEntries(countsByPartition)]);
     }
+
     const after = await readPartitions(sql, database);
-    const failures = failed.filter(({ table, batch }) =>
-      batch.some(([name, one]) => after.get(table)?.get(name)?.subPartitionIds === one.subPartitionIds),
-    );
+    const stillExists = (table: string, [name, partition]: NamedPartition) =>
+      after.get(table)?.get(name)?.subPartitionIds === partition.subPartitionIds;
+    const failures = failedQueries.filter(({ table, batch }) => batch.some(partition => stillExists(table, partition)));
     return {
       counts: stillValidRowCounts(Object.fromEntries(counts), after),
       failuresByTable: Object.fromEntries(failures.map(({ table, error }) => [table, countFailureText(error)])),
@@ -83,9 +88,9 @@ function knownCounts(
   { rowsOf }: KnownOfTables,
 ): Map<string, PartitionRowCount> {
   const counts = new Map<string, PartitionRowCount>();
-  for (const [name, one] of partitions) {
-    const rows = one.version === EMPTY_PARTITION_VERSION ? 0 : rowsOf?.(table, name, one);
-    if (rows !== undefined) counts.set(name, [one.version, rows, one.subPartitionIds]);
+  for (const [name, partition] of partitions) {
+    const rows = partition.version === EMPTY_PARTITION_VERSION ? 0 : rowsOf?.(table, name, partition);
+    if (rows !== undefined) counts.set(name, [partition.version, rows, partition.subPartitionIds]);
   }
   return counts;
 }
@@ -99,16 +104,18 @@ async function countRows(
   sql: BackupSql,
   { database, table }: TableName,
   partitions: readonly NamedPartition[],
-  bytes = partitions.reduce((sum, [, one]) => sum + one.bytes, 0),
+  bytes = partitions.reduce((sum, [, partition]) => sum + partition.bytes, 0),
 ): Promise<[string, PartitionRowCount][] | SqlFailure> {
   const names = partitions.map(([name]) => name);
   const rows = await resultOrSqlFailure(scan(sql, countRowsStatement(database, table, names), bytes));
   if (rows instanceof SqlFailure) return rows;
-  const found = new Map(rows.map(({ part, found: count }) => [Number(part), Number(count)]));
-  if (found.size !== partitions.length) return new SqlFailure('refused', 'its answer lacks a partition');
-  return partitions.map(([name, { version, subPartitionIds }], at) => [
+
+  const countsByIndex = new Map(rows.map(({ part: index, found: count }) => [Number(index), Number(count)]));
+  if (countsByIndex.size !== partitions.length) return new SqlFailure('refused', 'its answer lacks a partition');
+
+  return partitions.map(([name, { version, subPartitionIds }], index) => [
     name,
-    [version, found.get(at) ?? 0, subPartitionIds],
+    [version, countsByIndex.get(index) ?? 0, subPartitionIds],
   ]);
 }
 
@@ -117,23 +124,21 @@ async function countRows(
  * contain any character.
  * @param partitions a null entry counts the whole table
  */
-export const countRowsStatement = (database: string, table: string, partitions: readonly (string | null)[]): string =>
-  partitions
-    .map(
-      (partition, at) =>
-        `SELECT ${at} AS part, COUNT(*) AS found FROM ${sqlName(database, table)}${partition === null ? '' : ` PARTITION (${sqlName(partition)})`}`,
-    )
-    .join(' UNION ALL ');
+export function countRowsStatement(database: string, table: string, partitions: readonly (string | null)[]): string {
+  const selects = partitions.map((partition, index) => {
+    const partitionClause = partition === null ? '' : ` PARTITION (${sqlName(partition)})`;
+    return `SELECT ${index} AS part, COUNT(*) AS found FROM ${sqlName(database, table)}${partitionClause}`;
+  });
+  return selects.join(' UNION ALL ');
+}
 
-/** Returns the counts that are still valid for the partitions in `now`. */
-export const stillValidRowCounts = (counted: RowCounts, now: PartitionVersionsByTable): RowCounts =>
-  Object.fromEntries(
-    Object.entries(counted).map(([table, rows]) => [
-      table,
-      Object.fromEntries(
-        Object.entries(rows).filter(([partition, before]) =>
-          isRowCountStillValid(now.get(table)?.get(partition), before),
-        ),
-      ),
-    ]),
-  );
+/** Returns the counts that are still valid for the partitions at these versions. */
+export function stillValidRowCounts(rowCounts: RowCounts, versions: PartitionVersionsByTable): RowCounts {
+  const validCountsOfTables = Object.entries(rowCounts).map(([table, countsByPartition]) => {
+    const validCounts = Object.entries(countsByPartition).filter(([partition, count]) =>
+      isRowCountStillValid(versions.get(table)?.get(partition), count),
+    );
+    return [table, Object.fromEntries(validCounts)] as const;
+  });
+  return Object.fromEntries(validCountsOfTables);
+}

@@ -17,13 +17,17 @@ const PARTIAL_SUFFIX = '_part';
  * Returns a unique snapshot name from the database's name and the time. StarRocks never accepts a name twice, even if
  * the first job with that name failed.
  */
-export const snapshotName = (database: string, now: Date, isPart: boolean): string =>
-  `${database.replaceAll(/\W/g, '_').slice(0, 40)}_${now.toISOString().replaceAll(/[-:.]/g, '')}${isPart ? PARTIAL_SUFFIX : ''}`;
+export function snapshotName(database: string, now: Date, isPart: boolean): string {
+  const prefix = database.replaceAll(/\W/g, '_').slice(0, 40);
+  const time = now.toISOString().replaceAll(/[-:.]/g, '');
+  return `${prefix}_${time}${isPart ? PARTIAL_SUFFIX : ''}`;
+}
 
 /** Returns when a snapshot with this name was begun; null if this program did not name it. */
 export function snapshotStartTime(snapshot: string): Date | null {
   const time = /_(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z(?:_part)?$/.exec(snapshot);
   if (time === null) return null;
+
   const [, year, month, day, hour, minute, second, ms] = time;
   return new Date(`${year}-${month}-${day}T${hour}:${minute}:${second}.${ms}Z`);
 }
@@ -35,7 +39,7 @@ export type JobProgress =
   /** `cancelled`: StarRocks gave up, and a retry may succeed. `hangs`: the job would keep failing until its timeout. */
   | { readonly kind: 'cancelled' | 'hangs'; readonly why: string };
 
-const DOING: Readonly<Record<string, string>> = {
+const ACTIVITY_BY_STATE: Readonly<Record<string, string>> = {
   PENDING: 'waiting for StarRocks to begin',
   SNAPSHOTING: 'taking the snapshot',
   UPLOAD_SNAPSHOT: 'taking the snapshot',
@@ -45,23 +49,26 @@ const DOING: Readonly<Record<string, string>> = {
 /**
  * Decides whether a backup or restore job is running, finished, cancelled or hanging.
  * @param job the job's row of SHOW BACKUP or SHOW RESTORE
- * @param isStill the row has been unchanged for so long that any sign of an error counts as a hang
+ * @param isStalled the row has been unchanged for so long that any sign of an error counts as a hang
  */
-export function jobProgress(job: SqlRow, isStill: boolean): JobProgress {
+export function jobProgress(job: SqlRow, isStalled: boolean): JobProgress {
   const { State: state = '', Status: status = '' } = job;
   if (state === 'FINISHED') return { kind: 'finished' };
   if (state === 'CANCELLED') return { kind: 'cancelled', why: statusMessage(status) };
+
   const [error = null] = taskErrors(job);
-  if (isStill && error !== null) return { kind: 'hangs', why: error };
+  if (isStalled && error !== null) return { kind: 'hangs', why: error };
+
   // A job that stalls in UPLOAD_INFO counts as hanging even without an error: in that state StarRocks hides every
   // error, and retries until the job times out.
-  if (isStill && state === 'UPLOAD_INFO') {
+  if (isStalled && state === 'UPLOAD_INFO') {
     return {
       kind: 'hangs',
       why: 'the leader cannot finish it: it has changed, or the keys may not delete in the bucket',
     };
   }
-  return { kind: 'running', activity: DOING[state] ?? 'finishing', error };
+
+  return { kind: 'running', activity: ACTIVITY_BY_STATE[state] ?? 'finishing', error };
 }
 
 /** Returns the ids of a job's unfinished tasks, from a column that reads like `11371=11312, 11372=11312`. */
@@ -92,9 +99,9 @@ export function backupStatement(
   { database, snapshot, repository }: Readonly<Record<'database' | 'snapshot' | 'repository', string>>,
   tables: readonly string[] | null,
 ): string {
-  const only = tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`;
+  const onClause = tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`;
   const properties = propertyList({ timeout: String(BACKUP_JOB_TIMEOUT_SECONDS) });
-  return `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${only} PROPERTIES (${properties})`;
+  return `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${onClause} PROPERTIES (${properties})`;
 }
 
 /** Returns those of `tables` that an error message of StarRocks mentions. */
@@ -111,7 +118,8 @@ interface Repository {
 /** Returns the last backup job of a database; undefined if StarRocks remembers none, or the database is gone. */
 export async function lastBackupJob(sql: BackupSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
   try {
-    return (await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`))[0];
+    const [job] = await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`);
+    return job;
   } catch (error) {
     if (error instanceof SqlFailure && /unknown database/i.test(error.message)) return undefined;
     throw error;
@@ -119,10 +127,10 @@ export async function lastBackupJob(sql: BackupSql, { name }: Pick<Database, 'na
 }
 
 /** Returns the tables that hold data, without materialized views: those rebuild their own data. */
-export const readDataTableNames = async (sql: BackupSql, database: Database): Promise<string[]> =>
-  (await readDataTables(sql, database))
-    .filter(({ isMaterializedView }) => !isMaterializedView)
-    .map(({ table }) => table);
+export async function readDataTableNames(sql: BackupSql, database: Database): Promise<string[]> {
+  const tables = await readDataTables(sql, database);
+  return tables.filter(({ isMaterializedView }) => !isMaterializedView).map(({ table }) => table);
+}
 
 /** The reason for omitting a table that people have dropped, renamed or replaced around the moment of the snapshot. */
 export const REBUILT_MESSAGE = 'it was being rebuilt when the snapshot was taken';
@@ -133,8 +141,11 @@ const OVERWRITTEN_MESSAGE = 'it has a temporary partition, as during an INSERT O
  * Returns the table or view whose absence has made StarRocks refuse or cancel a backup; undefined for any other error
  * (BackupRestoreAnalyzer.java, BackupHandler.java, BackupJob.java).
  */
-export const vanishedTableIn = (error: string): string | undefined =>
-  (/^table (.+) does not exist$/s.exec(error) ?? /(?:Incorrect table name|Unknown table) '(.+)'$/s.exec(error))?.[1];
+export function vanishedTableIn(error: string): string | undefined {
+  const match =
+    /^table (.+) does not exist$/s.exec(error) ?? /(?:Incorrect table name|Unknown table) '(.+)'$/s.exec(error);
+  return match?.[1];
+}
 
 /**
  * Makes StarRocks begin a snapshot of the database. Leaves out tables that StarRocks cannot back up: a single one makes
@@ -144,17 +155,23 @@ export const vanishedTableIn = (error: string): string | undefined =>
  */
 export async function beginSnapshot(
   database: Database,
-  to: Repository,
+  repository: Repository,
   selection: SnapshotSelection,
 ): Promise<StartedSnapshot | null> {
+  const { sql } = repository;
   const { owedTables, whyByExcludedTable: excluded } = selection;
+
   for (;;) {
-    const choice = selection.choose(await readDataTableNames(to.sql, database));
+    const choice = selection.choose(await readDataTableNames(sql, database));
     if (choice === null) return null;
+
     const { tables, isWhole } = choice;
-    if (tables.length === 0)
-      throw new DatabaseNotCopiedError(database, [...excluded.values()].at(-1) ?? 'its tables were dropped');
-    const answer = await submitBackup(database, isWhole ? null : tables, to);
+    if (tables.length === 0) {
+      const lastReason = [...excluded.values()].at(-1);
+      throw new DatabaseNotCopiedError(database, lastReason ?? 'its tables were dropped');
+    }
+
+    const answer = await submitBackup(database, isWhole ? null : tables, repository);
     if (!(answer instanceof SqlFailure))
       return {
         snapshot: answer,
@@ -162,20 +179,24 @@ export async function beginSnapshot(
         tables: [...new Set([...tables, ...owedTables])].filter(table => !excluded.has(table)),
         missing: [...excluded].map(([table, why]) => ({ what: `${database.name}.${table}`, why })),
       };
-    const why = bareStarRocksErrorText(answer.message);
-    const setback = await findChangingTables(to.sql, database, tables, why);
+
+    const refusal = bareStarRocksErrorText(answer.message);
+    const setback = await findChangingTables(sql, database, tables, refusal);
     if (setback !== null) {
-      const excludedBefore = excluded.size;
-      if (!selection.noteSetback(setback.tables, setback.why)) throw new DatabaseNotCopiedError(database, why);
+      const excludedCountBefore = excluded.size;
+      const mayRetry = selection.noteSetback(setback.tables, setback.why);
+      if (!mayRetry) throw new DatabaseNotCopiedError(database, refusal);
+
       // Without the culprits, try at once: after a pause, a job may have gone on to its next table.
-      if (excluded.size > excludedBefore) continue;
+      if (excluded.size > excludedCountBefore) continue;
       return null;
     }
+
     // If the error names no table, a view or an external table may be the cause. These hold no data, so try once more
     // with only the data tables listed, and give up if that has failed too.
-    const refused = tablesMentionedInError(why, tables);
-    if (refused.length === 0 && !isWhole) throw new DatabaseNotCopiedError(database, why);
-    selection.exclude(refused, why);
+    const refusedTables = tablesMentionedInError(refusal, tables);
+    if (refusedTables.length === 0 && !isWhole) throw new DatabaseNotCopiedError(database, refusal);
+    selection.exclude(refusedTables, refusal);
   }
 }
 
@@ -189,8 +210,11 @@ async function submitBackup(
   const statement = backupStatement({ database: database.name, snapshot, repository }, tables);
   const answer = await resultOrSqlFailure(sql.query(statement));
   if (!(answer instanceof SqlFailure)) return snapshot;
+
   // Ignore the error if the job exists anyway: the first answer may have been lost, and the statement sent twice.
-  if ((await lastBackupJob(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
+  const lastJob = await lastBackupJob(sql, database);
+  if (lastJob?.['SnapshotName'] === snapshot) return snapshot;
+
   if (answer.kind === 'no-privilege') throw answer;
   return answer;
 }
@@ -202,12 +226,13 @@ async function findChangingTables(
   tables: readonly string[],
   refusal: string,
 ): Promise<{ readonly tables: readonly string[]; readonly why: string } | null> {
-  const vanished = vanishedTableIn(refusal);
-  if (vanished !== undefined) return { tables: [vanished], why: REBUILT_MESSAGE };
+  const vanishedTable = vanishedTableIn(refusal);
+  if (vanishedTable !== undefined) return { tables: [vanishedTable], why: REBUILT_MESSAGE };
   if (!/temp(orary)? partition/i.test(refusal)) return null;
+
   // This error names no table, and the INSERT OVERWRITE may have ended by now.
-  const overwritten = new Set(await readTablesWithTemporaryPartitions(sql, name));
-  return { tables: tables.filter(table => overwritten.has(table)), why: OVERWRITTEN_MESSAGE };
+  const overwrittenTables = new Set(await readTablesWithTemporaryPartitions(sql, name));
+  return { tables: tables.filter(table => overwrittenTables.has(table)), why: OVERWRITTEN_MESSAGE };
 }
 
 /** The error for a database that cannot be copied. Other databases are not affected. */

@@ -44,11 +44,14 @@ export class OffsetReader {
     const offsets = await this.committed();
     const running = await resultOrSqlFailure(this.#sql.ofLeader(showRunningTransactionsStatement(this.#database)));
     if (offsets === null || running instanceof SqlFailure) return null;
+
     const transactionIds = running
       .filter(row => row['TransactionStatus'] === 'COMMITTED' && row['LoadJobSourceType'] === 'ROUTINE_LOAD_TASK')
       .map(row => row['TransactionId'] ?? '');
     const earlier = this.#unpublished;
-    if (earlier?.transactionIds.some(id => transactionIds.includes(id))) return null;
+    const isEarlierStillUnpublished = earlier?.transactionIds.some(id => transactionIds.includes(id));
+    if (isEarlierStillUnpublished) return null;
+
     this.#unpublished = { offsets, transactionIds };
     return transactionIds.length === 0 ? offsets : (earlier?.offsets ?? null);
   }
@@ -56,11 +59,11 @@ export class OffsetReader {
 
 /** Returns the bounds of the jobs that both readings have. */
 export function offsetBoundsByJob({ before = {}, after = {} }: SnapshotOffsets): Record<string, OffsetBounds> {
-  const later = new Map(Object.entries(after));
+  const laterOffsetsByJob = new Map(Object.entries(after));
   return Object.fromEntries(
-    Object.entries(before).flatMap(([job, first]) => {
-      const last = later.get(job);
-      return last === undefined ? [] : [[job, { before: first, after: last }]];
+    Object.entries(before).flatMap(([job, earlierOffsets]) => {
+      const laterOffsets = laterOffsetsByJob.get(job);
+      return laterOffsets === undefined ? [] : [[job, { before: earlierOffsets, after: laterOffsets }]];
     }),
   );
 }

@@ -34,27 +34,38 @@ const MAX_SHARE_OF_FREE_SPACE = 0.1;
  * Chooses a small sample for a test restore, so that even a large cluster can afford the test. All chosen partitions
  * are from one database, with at most one from each table.
  * @param seed a different seed chooses different partitions
- * @param free the free bytes of the fullest BE
+ * @param freeBytes the free space of the fullest BE
  */
-export function chooseSamplePartitions(all: readonly SamplePartition[], seed: string, free: number): SamplePartition[] {
-  const place = ({ database, table, partition }: SamplePartition): string =>
+export function chooseSamplePartitions(
+  candidates: readonly SamplePartition[],
+  seed: string,
+  freeBytes: number,
+): SamplePartition[] {
+  const maxBytes = MAX_SHARE_OF_FREE_SPACE * freeBytes;
+  const hashOf = ({ database, table, partition }: SamplePartition): string =>
     createHash('sha256')
       .update(JSON.stringify([seed, database, table, partition]))
       .digest('hex');
-  const order = all
-    .filter(({ bytes }) => bytes <= MAX_SHARE_OF_FREE_SPACE * free)
-    .map(one => ({ one, rank: `${one.isUnchangedSinceBackup ? 0 : 1}${place(one)}` }))
+
+  // Unchanged partitions come first, because their values can be compared too.
+  const ranked = candidates
+    .filter(({ bytes }) => bytes <= maxBytes)
+    .map(sample => ({ sample, rank: `${sample.isUnchangedSinceBackup ? 0 : 1}${hashOf(sample)}` }))
     .sort((a, b) => (a.rank < b.rank ? -1 : 1))
-    .map(({ one }) => one);
-  const smallest = order.toSorted((a, b) => a.bytes - b.bytes)[0];
-  const first = order.find(({ bytes }) => bytes <= ENOUGH_BYTES) ?? smallest;
-  const chosen = first === undefined ? [] : [first];
-  let left = Math.min(ENOUGH_BYTES, MAX_SHARE_OF_FREE_SPACE * free) - (first?.bytes ?? 0);
-  for (const one of order) {
-    const isNew = one.database === first?.database && chosen.every(({ table }) => table !== one.table);
-    if (!isNew || one.bytes > left || chosen.length === MAX_TABLES) continue;
-    chosen.push(one);
-    left -= one.bytes;
+    .map(({ sample }) => sample);
+
+  const smallest = ranked.toSorted((a, b) => a.bytes - b.bytes)[0];
+  const first = ranked.find(({ bytes }) => bytes <= ENOUGH_BYTES) ?? smallest;
+  if (first === undefined) return [];
+
+  const chosen = [first];
+  let bytesLeft = Math.min(ENOUGH_BYTES, maxBytes) - first.bytes;
+  for (const sample of ranked) {
+    const isOfAnotherTable = sample.database === first.database && chosen.every(({ table }) => table !== sample.table);
+    if (!isOfAnotherTable || sample.bytes > bytesLeft || chosen.length === MAX_TABLES) continue;
+
+    chosen.push(sample);
+    bytesLeft -= sample.bytes;
   }
   return chosen;
 }
@@ -69,83 +80,98 @@ interface PartitionSizes {
  * Returns the size of each partition in a snapshot, by partition id. The sizes are taken from the bucket, because those
  * in the running cluster may be much smaller by now, or not yet reported.
  */
-async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, PartitionSizes>> {
-  const tables = new Map<string, PartitionSizes['table']>();
-  const found = new Map<string, PartitionSizes>();
+async function readPartitionSizes(
+  bucket: BackupBucket,
+  snapshot: string,
+): Promise<ReadonlyMap<string, PartitionSizes>> {
+  const sizesByTableId = new Map<string, PartitionSizes['table']>();
+  const sizesByPartitionId = new Map<string, PartitionSizes>();
+
   for await (const page of bucket.snapshotObjects(snapshot)) {
     for (const { name, size } of page) {
-      const [, tableId = '', id = ''] = /\/__tbl_(\d+)\/__part_(\d+)\//.exec(name) ?? [];
-      if (id === '') continue;
-      const table = tables.get(tableId) ?? { bytes: 0 };
-      const sizes = found.get(id) ?? { partitionBytes: 0, table };
+      const [, tableId = '', partitionId = ''] = /\/__tbl_(\d+)\/__part_(\d+)\//.exec(name) ?? [];
+      if (partitionId === '') continue;
+
+      const table = sizesByTableId.get(tableId) ?? { bytes: 0 };
+      const sizes = sizesByPartitionId.get(partitionId) ?? { partitionBytes: 0, table };
       table.bytes += size;
       sizes.partitionBytes += size;
-      tables.set(tableId, table);
-      found.set(id, sizes);
+      sizesByTableId.set(tableId, table);
+      sizesByPartitionId.set(partitionId, sizes);
     }
   }
-  return found;
+
+  return sizesByPartitionId;
 }
 
-/**
- * Returns the partitions of a backup that have rows, and whose size in the bucket is known.
- * @param counts by database
- */
+/** Returns the partitions of a backup that have rows, and whose size in the bucket is known. */
 export async function samplePartitionCandidates(
   { sql, bucket }: { readonly sql: BackupSql; readonly bucket: BackupBucket },
   backup: BackupManifest,
-  counts: ReadonlyMap<string, RowCounts>,
+  rowCountsByDatabase: ReadonlyMap<string, RowCounts>,
 ): Promise<SamplePartition[]> {
-  const found: SamplePartition[] = [];
+  const candidates: SamplePartition[] = [];
+
   for (const [database, { snapshot }] of copiedUserDatabases(backup)) {
-    const now = await readPartitions(sql, database);
-    const sizes = await sizesIn(bucket, snapshot);
-    for (const [table, partitions] of Object.entries(counts.get(database) ?? {})) {
-      for (const [name, counted] of Object.entries(partitions)) {
-        const [, rows, ids = ''] = counted;
-        const place = rows === 0 ? null : placeOf({ database, table, partition: name }, ids, sizes);
-        if (place !== null)
-          found.push({ ...place, isUnchangedSinceBackup: isRowCountStillValid(now.get(table)?.get(name), counted) });
+    const livePartitions = await readPartitions(sql, database);
+    const sizes = await readPartitionSizes(bucket, snapshot);
+
+    for (const [table, countsByPartition] of Object.entries(rowCountsByDatabase.get(database) ?? {})) {
+      for (const [partition, count] of Object.entries(countsByPartition)) {
+        const [, rows, subPartitionIds = ''] = count;
+        const sample = rows === 0 ? null : sizedPartitionRef({ database, table, partition }, subPartitionIds, sizes);
+        if (sample === null) continue;
+
+        const isUnchangedSinceBackup = isRowCountStillValid(livePartitions.get(table)?.get(partition), count);
+        candidates.push({ ...sample, isUnchangedSinceBackup });
       }
     }
   }
-  return found;
+
+  return candidates;
 }
 
 /** Returns the partitions that have no count because they were being loaded during the backup. */
 export async function loadedPartitionCandidates(
   bucket: BackupBucket,
   backup: BackupManifest,
-  counts: ReadonlyMap<string, RowCounts>,
+  rowCountsByDatabase: ReadonlyMap<string, RowCounts>,
 ): Promise<SamplePartition[]> {
-  const found: SamplePartition[] = [];
+  const candidates: SamplePartition[] = [];
+
   for (const [database, { snapshot, tables, uncounted }] of copiedUserDatabases(backup)) {
     const info = await readSnapshotInfo(bucket, snapshot);
-    if (info === null || uncounted === undefined || !counts.has(database)) continue;
-    const [sizes, versions] = [await sizesIn(bucket, snapshot), snapshotPartitionVersions(info)];
+    if (info === null || uncounted === undefined || !rowCountsByDatabase.has(database)) continue;
+
+    const sizes = await readPartitionSizes(bucket, snapshot);
+    const versions = snapshotPartitionVersions(info);
     for (const table of tables.filter(name => !Object.hasOwn(uncounted, name))) {
       for (const [partition, { version, subPartitionIds }] of versions.get(table) ?? []) {
-        if (version === EMPTY_PARTITION_VERSION || counts.get(database)?.[table]?.[partition] !== undefined) continue;
-        const place = placeOf({ database, table, partition }, subPartitionIds, sizes);
-        if (place !== null) found.push({ ...place, isUnchangedSinceBackup: false });
+        const isCounted = rowCountsByDatabase.get(database)?.[table]?.[partition] !== undefined;
+        if (version === EMPTY_PARTITION_VERSION || isCounted) continue;
+
+        const sample = sizedPartitionRef({ database, table, partition }, subPartitionIds, sizes);
+        if (sample !== null) candidates.push({ ...sample, isUnchangedSinceBackup: false });
       }
     }
   }
-  return found;
+
+  return candidates;
 }
 
 /** Returns what a test restore of this partition restores; null if the bucket has no files of it. */
-function placeOf(
-  named: Omit<PartitionRef, 'bytes'>,
+function sizedPartitionRef(
+  names: Omit<PartitionRef, 'bytes'>,
   subPartitionIds: string,
-  sizes: ReadonlyMap<string, PartitionSizes>,
+  sizesByPartitionId: ReadonlyMap<string, PartitionSizes>,
 ): PartitionRef | null {
-  const parts = subPartitionIds.split(' ').map(id => sizes.get(id));
-  if (!parts.every(part => part !== undefined)) return null;
+  const sizes = subPartitionIds.split(' ').map(id => sizesByPartitionId.get(id));
+  if (!sizes.every(size => size !== undefined)) return null;
+
   // An unpartitioned table has one partition, named after the table. The whole table is restored then.
-  const partition = named.partition === named.table ? null : named.partition;
-  const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partitionBytes), 0);
-  return { ...named, partition, bytes };
+  const partition = names.partition === names.table ? null : names.partition;
+  const bytes = sizes.reduce((sum, size) => (partition === null ? size.table.bytes : sum + size.partitionBytes), 0);
+  return { ...names, partition, bytes };
 }
 
 export interface PartitionRef {
@@ -169,29 +195,39 @@ const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date
  */
 export async function partitionsHaveSameValues(
   sql: BackupSql,
-  one: PartitionRef,
-  other: PartitionRef,
+  original: PartitionRef,
+  copy: PartitionRef,
 ): Promise<boolean | null> {
-  const columns = await readColumnTypes(sql, one.database, one.table);
-  const others = await readColumnTypes(sql, other.database, other.table);
+  const typesOfOriginal = await readColumnTypes(sql, original.database, original.table);
+  const typesOfCopy = await readColumnTypes(sql, copy.database, copy.table);
+
   // Compare only columns that both tables have: somebody may have altered the original since the backup.
-  const both = [...columns].filter(([name, type]) => EXACT_TYPES.test(type) && others.get(name) === type);
-  if (both.length === 0) return null;
-  const names = both.map(([name]) => name);
-  return (await checksum(sql, one, names)) === (await checksum(sql, other, names));
+  const columns = [...typesOfOriginal]
+    .filter(([name, type]) => EXACT_TYPES.test(type) && typesOfCopy.get(name) === type)
+    .map(([name]) => name);
+  if (columns.length === 0) return null;
+
+  const checksumOfOriginal = await checksum(sql, original, columns);
+  const checksumOfCopy = await checksum(sql, copy, columns);
+  return checksumOfOriginal === checksumOfCopy;
 }
 
 /**
  * Returns the row count and a checksum of a partition, which does not depend on the order of the rows. NULL values are
  * replaced with `~`, because one NULL would make the hash of its whole row NULL.
  */
-async function checksum(sql: BackupSql, place: PartitionRef, columns: readonly string[]): Promise<string> {
+async function checksum(
+  sql: BackupSql,
+  { database, table, partition, bytes }: PartitionRef,
+  columns: readonly string[],
+): Promise<string> {
   const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
-  const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;
+  const partitionClause = partition === null ? '' : ` PARTITION (${sqlName(partition)})`;
+
   const [row] = await scan(
     sql,
-    `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${sqlName(place.database, place.table)}${partition}`,
-    place.bytes,
+    `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${sqlName(database, table)}${partitionClause}`,
+    bytes,
   );
   return `${row?.['found']} ${row?.['hash']}`;
 }
@@ -219,36 +255,42 @@ const recordName = (database: string): string => `${FOLDER}${database}.json`;
  */
 export async function withTestRestoreDatabase<T>(
   tables: readonly string[],
-  means: TestRestoreContext,
+  context: TestRestoreContext,
   work: (database: string) => Promise<T>,
 ): Promise<{ readonly result: T; readonly whyNotDropped: string | null }> {
-  const { sql, bucket, heartbeatIntervalMs } = means;
+  const { sql, bucket, heartbeatIntervalMs } = context;
   const database = `backup_proof_${randomBytes(12).toString('hex')}`;
-  const tell = (beat: number) =>
+  const writeRecord = (beat: number) =>
     bucket.write(recordName(database), JSON.stringify({ tables, beat } satisfies TestRestoreRecord));
+
   // Record the temporary database in the bucket before creating it. If this run is killed, a later run needs that
   // record to drop the database.
-  await tell(0);
+  await writeRecord(0);
+
   let beat = 0;
-  let told: Promise<unknown> = Promise.resolve();
+  let lastHeartbeat: Promise<unknown> = Promise.resolve();
   const timer = setInterval(() => {
-    told = tell(++beat).catch(() => undefined);
+    beat++;
+    lastHeartbeat = writeRecord(beat).catch(() => undefined);
   }, heartbeatIntervalMs);
-  const remove = async () => {
+
+  const cleanUp = async () => {
     clearInterval(timer);
-    await told;
-    return dropProofDatabase(database, tables, means);
+    await lastHeartbeat;
+    return dropProofDatabase(database, tables, context);
   };
+
   try {
     // Create the database without IF NOT EXISTS, because this run may drop only a database that it created. The error
     // "already exists" is still ignored, because a retry can send the statement twice.
     await sql.query(`CREATE DATABASE ${sqlName(database)}`).catch(error => {
       if (!(error instanceof SqlFailure) || error.kind !== 'already-exists') throw error;
     });
+
     const result = await work(database);
-    return { result, whyNotDropped: await remove() };
+    return { result, whyNotDropped: await cleanUp() };
   } catch (error) {
-    await remove();
+    await cleanUp();
     throw error;
   }
 }
@@ -261,30 +303,37 @@ const MISSED_BEATS_LIMIT = 4;
  * @returns a sentence for each one that could not be dropped
  */
 export async function dropAbandonedTestRestoreDatabases(
-  means: TestRestoreContext,
-  doing: (what: string) => void,
+  context: TestRestoreContext,
+  reportActivity: (activity: string) => void,
 ): Promise<string[]> {
-  const { bucket, heartbeatIntervalMs } = means;
-  const before = await readRecords(bucket);
-  if (before.size === 0) return [];
-  doing('checking for another test restore');
+  const { bucket, heartbeatIntervalMs } = context;
+  const recordsBefore = await readRecords(bucket);
+  if (recordsBefore.size === 0) return [];
+
+  reportActivity('checking for another test restore');
   await sleep(MISSED_BEATS_LIMIT * heartbeatIntervalMs);
-  const now = await readRecords(bucket);
-  const left: (string | null)[] = [];
-  for (const [database, text] of before)
-    if (now.get(database) === text)
-      left.push(await dropProofDatabase(database, (JSON.parse(text) as TestRestoreRecord).tables, means));
-  return left.filter(why => why !== null);
+  const recordsAfter = await readRecords(bucket);
+
+  const notes: string[] = [];
+  for (const [database, text] of recordsBefore) {
+    const isAbandoned = recordsAfter.get(database) === text;
+    if (!isAbandoned) continue;
+
+    const { tables } = JSON.parse(text) as TestRestoreRecord;
+    const whyNotDropped = await dropProofDatabase(database, tables, context);
+    if (whyNotDropped !== null) notes.push(whyNotDropped);
+  }
+  return notes;
 }
 
 async function readRecords(bucket: BackupBucket): Promise<ReadonlyMap<string, string>> {
-  const found = new Map<string, string>();
+  const textsByDatabase = new Map<string, string>();
   for (const name of await bucket.names(FOLDER)) {
     const database = name.slice(FOLDER.length, -'.json'.length);
     const text = isTestRestoreDatabase(database) ? await bucket.find(name) : null;
-    if (text !== null) found.set(database, text);
+    if (text !== null) textsByDatabase.set(database, text);
   }
-  return found;
+  return textsByDatabase;
 }
 
 /**
@@ -297,18 +346,24 @@ async function dropProofDatabase(
   { sql, bucket }: TestRestoreContext,
 ): Promise<string | null> {
   const name = sqlName(database);
-  const present = async () => (await readExistingTables(sql, database)).get(database);
+  const readTables = async () => (await readExistingTables(sql, database)).get(database);
+
   try {
-    const there = await present();
-    if (there !== undefined) {
+    const databaseExists = (await readTables()) !== undefined;
+    if (databaseExists) {
       const [job] = await sql.query(`SHOW RESTORE FROM ${name}`);
       if (job !== undefined && isJobRunning(job)) await sql.query(`CANCEL RESTORE FROM ${name}`);
       for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
-      const others = [...((await present())?.keys() ?? [])];
-      if (others.length > 0) return `The database ${database} stays, because somebody has created ${others[0]} in it.`;
+
+      const remainingTables = await readTables();
+      const [foreignTable] = remainingTables?.keys() ?? [];
+      if (foreignTable !== undefined)
+        return `The database ${database} stays, because somebody has created ${foreignTable} in it.`;
+
       // Drop the database without FORCE, so that a table that somebody is just creating in it can be recovered.
       await sql.query(`DROP DATABASE IF EXISTS ${name}`);
     }
+
     await bucket.remove(recordName(database));
     return null;
   } catch (error) {
