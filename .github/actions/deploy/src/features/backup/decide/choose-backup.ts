@@ -50,11 +50,12 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupWish, history: 
 
   const [newest, ...ofOtherClusters] = newestOfEachCluster(backups, wish, history.restores);
   if (newest === undefined) throw noSuchBackupError(catalog, '');
-  const unfinished = history.unfinished.filter(one => one !== newest);
+
+  const unfinished = history.unfinished.filter(backup => backup !== newest);
   const ofFewerDatabases = newerSoundBackups(backups.filter(isOfSameCluster(newest)), newest, wish.scope);
-  const choices = [newest, ...ofOtherClusters, ...unfinished, ...ofFewerDatabases].flatMap(one => {
-    const sound = otherBackupsThatHave(backups, one, other => holdsPartOf(other, wish.scope));
-    return one.damaged === undefined ? one : [one, ...sound.slice(0, 1)];
+  const choices = [newest, ...ofOtherClusters, ...unfinished, ...ofFewerDatabases].flatMap(backup => {
+    const substitutes = otherBackupsThatHave(backups, backup, other => holdsPartOf(other, wish.scope));
+    return backup.damaged === undefined ? backup : [backup, ...substitutes.slice(0, 1)];
   });
   const ask = (why: string): DeployError => choiceError(why, choices, catalog, wish);
 
@@ -73,11 +74,13 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupWish, history: 
 }
 
 function namedBackup(catalog: BackupCatalog, wish: BackupWish): Backup {
-  const named = backupsNamedBy(wish.backupName, catalog.backups).filter(one => !isManifestLost(one));
-  const [only, other] = named;
-  if (only === undefined) throw noSuchBackupError(catalog, wish.backupName);
-  if (other === undefined) return only;
-  throw choiceError(`${named.length} backups are of ${wish.backupName}.`, named, catalog, wish);
+  const matches = backupsNamedBy(wish.backupName, catalog.backups).filter(backup => !isManifestLost(backup));
+  const [match] = matches;
+
+  if (match === undefined) throw noSuchBackupError(catalog, wish.backupName);
+  if (matches.length > 1)
+    throw choiceError(`${matches.length} backups are of ${wish.backupName}.`, matches, catalog, wish);
+  return match;
 }
 
 const wantedDatabasesIn = (backup: Backup, scope: BackupWish['scope']): string[] =>
@@ -86,16 +89,20 @@ const wantedDatabasesIn = (backup: Backup, scope: BackupWish['scope']): string[]
 const holdsPartOf = (backup: Backup, scope: BackupWish['scope']): boolean =>
   scope.kind === 'metadata' ? backup.metadata !== undefined : wantedDatabasesIn(backup, scope).length > 0;
 
-/** Returns, for each wanted table, its newest undamaged backup if that is newer than `than`. */
-export function newerSoundBackups(all: readonly Backup[], than: Backup, scope: BackupWish['scope']): Backup[] {
+/** Returns, for each wanted table, its newest undamaged backup if that is newer than `chosen`. */
+export function newerSoundBackups(backups: readonly Backup[], chosen: Backup, scope: BackupWish['scope']): Backup[] {
   if (scope.kind === 'metadata') return [];
-  const newer = all.filter(one => one.name > than.name && one.damaged === undefined);
-  const byTable = newer.flatMap(one =>
-    planRestoreToOriginalNames(scope, one).flatMap(({ sourceDatabase, tables }) =>
-      tables.map(({ nameInBackup }) => [`${sourceDatabase}.${nameInBackup}`, one] as const),
+
+  const newerBackups = backups.filter(backup => backup.name > chosen.name && backup.damaged === undefined);
+  const tablesWithBackups = newerBackups.flatMap(backup =>
+    planRestoreToOriginalNames(scope, backup).flatMap(({ sourceDatabase, tables }) =>
+      tables.map(({ nameInBackup }) => [`${sourceDatabase}.${nameInBackup}`, backup] as const),
     ),
   );
-  return [...new Set(new Map(byTable.toReversed()).values())];
+
+  // The backups come newest first, and a map keeps the last entry for each table.
+  const newestBackupByTable = new Map(tablesWithBackups.toReversed());
+  return [...new Set(newestBackupByTable.values())];
 }
 
 /** Returns the backups that the value of `--from` may mean: the one of that name, or those of that day or minute. */
@@ -110,14 +117,17 @@ function choiceError(
   catalog: BackupCatalog,
   { scope }: BackupWish,
 ): DeployError {
-  const chosen = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
-  const words = scope.kind === 'metadata' ? ['--metadata'] : [restoreScopeName(scope), ...chosen];
+  const databaseFlag = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
+  const words = scope.kind === 'metadata' ? ['--metadata'] : [restoreScopeName(scope), ...databaseFlag];
+  const readableChoices = [...new Set(choices)].filter(backup => !isManifestLost(backup));
+
   return new DeployError({
     code: 'E_RESTORE',
     message,
-    detail: [...new Set(choices)]
-      .filter(one => !isManifestLost(one))
-      .flatMap(one => [`${choiceText(one)}:`, `  ${restoreCommand(catalog, words, one)}`]),
+    detail: readableChoices.flatMap(backup => [
+      `${choiceText(backup)}:`,
+      `  ${restoreCommand(catalog, words, backup)}`,
+    ]),
     hint: `Choose a backup with \`--from\`. ${quoteCommand('restore')} shows all of them.`,
   });
 }
@@ -128,41 +138,62 @@ function choiceError(
  */
 export function chooseBackupToProve(backups: readonly Backup[], wanted: SelectedDatabases): Backup {
   refuseClusterSnapshots(backups);
-  const rank = (one: Backup): number =>
-    2 * Number(one.foreign === true) + Number(!selectionIncludesDatabases(one.chosen, wanted));
-  const [best] = backups.filter(one => copiedUserDatabases(one).length > 0).toSorted((a, b) => rank(a) - rank(b));
+
+  // The lowest rank wins. Being another cluster's weighs more than lacking a database.
+  const rank = (backup: Backup): number =>
+    2 * Number(backup.foreign === true) + Number(!selectionIncludesDatabases(backup.chosen, wanted));
+  const backupsWithData = backups.filter(backup => copiedUserDatabases(backup).length > 0);
+  const [best] = backupsWithData.toSorted((a, b) => rank(a) - rank(b));
+
   if (best === undefined) throw noSuchBackupError({ backups }, '');
   return best;
 }
 
 /**
  * Returns this cluster's newest backup, followed by that of each other cluster that somebody could mean instead. A
- * cluster that was founded anew backs up its scratch data, or empty tables with the names of the lost ones.
+ * cluster that was bootstrapped again backs up its scratch data, or empty tables with the names of the lost ones.
  */
 function newestOfEachCluster(
   backups: readonly Backup[],
   wish: BackupWish,
   restores: readonly RecordedRestore[],
 ): Backup[] {
-  const fitting = backupsMeantFor(wish, backups);
-  const own = fitting.find(one => one.foreign !== true);
-  const foreign = fitting.filter(one => one.foreign === true);
-  const ids = [...new Set(foreign.flatMap(one => one.cluster_id ?? []))];
+  const candidates = backupsMeantFor(wish, backups);
+  const own = candidates.find(backup => backup.foreign !== true);
+  const foreignBackups = candidates.filter(backup => backup.foreign === true);
+  const foreignIds = [...new Set(foreignBackups.flatMap(backup => backup.cluster_id ?? []))];
+
   // A backup of format 1 has no id. It counts as another cluster's only if no backup has one.
-  const others = ids.length === 0 ? foreign.slice(0, 1) : ids.flatMap(id => foreign.find(isOfCluster(id)) ?? []);
+  const others =
+    foreignIds.length === 0
+      ? foreignBackups.slice(0, 1)
+      : foreignIds.flatMap(id => foreignBackups.find(isOfCluster(id)) ?? []);
   if (own === undefined) return others;
-  const firstOwn = backups.findLast(one => one.foreign !== true)?.name ?? '';
-  const isEarlier = ({ cluster_id: id }: Backup): boolean => (backups.findLast(isOfCluster(id))?.name ?? '') < firstOwn;
-  const hasMovedIn = (database: string, from: Backup): boolean =>
+
+  const oldestOwnName = backups.findLast(backup => backup.foreign !== true)?.name ?? '';
+  const isOfEarlierCluster = ({ cluster_id: id }: Backup): boolean => {
+    const oldestName = backups.findLast(isOfCluster(id))?.name ?? '';
+    return oldestName < oldestOwnName;
+  };
+
+  // A database has moved in if it was restored from the other cluster before this cluster's backup copied it.
+  const hasMovedIn = (database: string, other: Backup): boolean =>
     backupHolds(own, database) &&
     restores
-      .filter(one => one.what === database && one.isVerified === true && !one.isCopy)
-      .filter(one => one.started < backupStartTime(own).toISOString())
-      .some(one => backups.filter(isOfSameCluster(from)).some(({ name }) => name === one.backup));
-  const isRival = (other: Backup): boolean =>
-    isEarlier(other) &&
-    backups.filter(isOfSameCluster(other)).some(one => holdsPartOf(one, wish.scope)) &&
-    (wish.scope.kind === 'metadata' || !wantedDatabasesIn(other, wish.scope).every(name => hasMovedIn(name, other)));
+      .filter(restore => restore.what === database && restore.isVerified === true && !restore.isCopy)
+      .filter(restore => restore.started < backupStartTime(own).toISOString())
+      .some(restore => backups.filter(isOfSameCluster(other)).some(({ name }) => name === restore.backup));
+
+  const isRival = (other: Backup): boolean => {
+    if (!isOfEarlierCluster(other)) return false;
+
+    const hasWantedPart = backups.filter(isOfSameCluster(other)).some(backup => holdsPartOf(backup, wish.scope));
+    if (!hasWantedPart) return false;
+    if (wish.scope.kind === 'metadata') return true;
+
+    return !wantedDatabasesIn(other, wish.scope).every(database => hasMovedIn(database, other));
+  };
+
   return [own, ...others.filter(isRival)];
 }
 
@@ -172,39 +203,47 @@ function newestOfEachCluster(
  */
 function backupsMeantFor({ scope, databases }: BackupWish, backups: readonly Backup[]): Backup[] {
   if (scope.kind === 'metadata') {
-    const hasAny = backups.some(one => holdsPartOf(one, scope));
-    return backups.filter(one => isManifestLost(one) || holdsPartOf(one, scope) || !hasAny);
+    const hasAnyMetadata = backups.some(backup => holdsPartOf(backup, scope));
+    return backups.filter(backup => isManifestLost(backup) || holdsPartOf(backup, scope) || !hasAnyMetadata);
   }
-  const wanted = scope.kind === 'all' ? databases : [scope.database];
-  const withData = backups.filter(one => copiedUserDatabases(one).length > 0);
-  const covering = withData.filter(one => selectionIncludesDatabases(one.chosen, wanted));
-  const meant = withData.filter(one => covering.includes(one) || !covering.some(isOfSameCluster(one)));
-  return backups.filter(one => isManifestLost(one) || meant.includes(one));
+
+  const wantedDatabases = scope.kind === 'all' ? databases : [scope.database];
+  const withData = backups.filter(backup => copiedUserDatabases(backup).length > 0);
+  const covering = withData.filter(backup => selectionIncludesDatabases(backup.chosen, wantedDatabases));
+  const meant = withData.filter(backup => covering.includes(backup) || !covering.some(isOfSameCluster(backup)));
+  return backups.filter(backup => isManifestLost(backup) || meant.includes(backup));
 }
 
 /** This cluster's backups of format 1 have no id, and its later ones do. */
 export const isOfSameCluster =
   (backup: Backup) =>
-  (one: Backup): boolean =>
-    backup.foreign === true ? isOfCluster(backup.cluster_id)(one) : one.foreign !== true;
+  (other: Backup): boolean =>
+    backup.foreign === true ? isOfCluster(backup.cluster_id)(other) : other.foreign !== true;
 
 const isOfCluster =
   (id: string | undefined) =>
-  (one: Backup): boolean =>
-    one.foreign === true && one.cluster_id === id;
+  (backup: Backup): boolean =>
+    backup.foreign === true && backup.cluster_id === id;
 
-function choiceText(one: Backup): string {
-  const other = `another cluster${one.cluster_id === undefined ? '' : `, with the id ${one.cluster_id}`}`;
-  const only = one.chosen === undefined ? '' : ` (only ${abbreviateList(one.chosen, 5)})`;
-  return `${one.damaged === undefined ? '' : 'DAMAGED, '}${backupContentsSummary(one)}${only} of ${one.foreign === true ? other : 'this cluster'}`;
+function choiceText(backup: Backup): string {
+  const { damaged, chosen, foreign, cluster_id: clusterId } = backup;
+  const damageText = damaged === undefined ? '' : 'DAMAGED, ';
+  const selectionText = chosen === undefined ? '' : ` (only ${abbreviateList(chosen, 5)})`;
+  const idText = clusterId === undefined ? '' : `, with the id ${clusterId}`;
+  const owner = foreign === true ? `another cluster${idText}` : 'this cluster';
+  return `${damageText}${backupContentsSummary(backup)}${selectionText} of ${owner}`;
 }
 
 /** Returns the undamaged backups besides `backup` that have something: first those of its cluster, the newest first. */
-function otherBackupsThatHave(all: readonly Backup[], backup: Backup, has: (one: Backup) => boolean): Backup[] {
-  const isKin = ({ cluster_id: id = backup.cluster_id }: Backup): number => Number(id === backup.cluster_id);
-  return all
-    .filter(one => one.name !== backup.name && one.damaged === undefined && has(one))
-    .toSorted((a, b) => isKin(b) - isKin(a));
+function otherBackupsThatHave(
+  backups: readonly Backup[],
+  backup: Backup,
+  hasWantedPart: (other: Backup) => boolean,
+): Backup[] {
+  const hasSameClusterId = ({ cluster_id: id = backup.cluster_id }: Backup): boolean => id === backup.cluster_id;
+  return backups
+    .filter(other => other.name !== backup.name && other.damaged === undefined && hasWantedPart(other))
+    .toSorted((a, b) => Number(hasSameClusterId(b)) - Number(hasSameClusterId(a)));
 }
 
 /** @param what `sales.orders` or `sales`; the name of a database has no dot */
@@ -216,7 +255,7 @@ export const backupHolds = (backup: Backup, what: string): boolean =>
  * null if none has it.
  */
 export function otherBackupAdvice(catalog: BackupCatalog, backup: Backup, what: string): string | null {
-  const [other] = otherBackupsThatHave(catalog.backups, backup, one => backupHolds(one, what));
+  const [other] = otherBackupsThatHave(catalog.backups, backup, candidate => backupHolds(candidate, what));
   if (other === undefined) return null;
   return `The newest other backup that has ${what} is ${other.name}: \`${restoreCommand(catalog, [what], other)}\`.`;
 }
@@ -233,29 +272,31 @@ export function restoreCommand(
   from?: Backup,
 ): string {
   const folder = externalSource === undefined ? '' : `${externalSource.location}/${externalSource.cluster}/`;
-  const all = [...words, ...(from === undefined ? [] : ['--from', `${folder}${from.name}`])];
-  return spellCommand('restore', ...all);
+  const fromFlag = from === undefined ? [] : ['--from', `${folder}${from.name}`];
+  return spellCommand('restore', ...words, ...fromFlag);
 }
 
 function noSuchBackupError({ externalSource, backups }: BackupCatalog, name: string): DeployError {
-  const names = backups.filter(one => !isManifestLost(one)).map(one => one.name);
+  const names = backups.filter(backup => !isManifestLost(backup)).map(backup => backup.name);
   if (name !== '' && names.length > 0)
     return restoreError(
       `The bucket has no backup ${name}.`,
       `It has ${abbreviateList(names, 3)}. Their times are in UTC.`,
     );
-  const of = externalSource === undefined ? 'this cluster' : externalSource.cluster;
-  return restoreError(
-    name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,
+
+  const cluster = externalSource === undefined ? 'this cluster' : externalSource.cluster;
+  const message = name === '' ? `The bucket has no backup of ${cluster}.` : `The bucket has no backup ${name}.`;
+  const hint =
     externalSource === undefined
       ? `${quoteCommand('backup --list')} shows the backups. Check \`backup.location\` in cluster.yaml, and the name of the cluster.`
-      : `Write \`backup.location\` of the other cluster, a slash and its name. ${quoteCommand('restore')} with only \`--from\` shows its backups.`,
-  );
+      : `Write \`backup.location\` of the other cluster, a slash and its name. ${quoteCommand('restore')} with only \`--from\` shows its backups.`;
+  return restoreError(message, hint);
 }
 
 function refuseClusterSnapshots(backups: readonly Backup[]): void {
-  const [path] = backups.flatMap(one => one.cluster_snapshot ?? []);
+  const [path] = backups.flatMap(backup => backup.cluster_snapshot ?? []);
   if (path === undefined) return;
+
   throw restoreError(
     `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
     'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Lost metadata" in .github/actions/deploy/docs/object-storage.md.',

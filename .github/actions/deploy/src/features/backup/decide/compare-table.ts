@@ -30,8 +30,10 @@ export type PartitionRowCount = readonly [version: number, rows: number, ids?: s
 export type RowCounts = Readonly<Record<string, Readonly<Record<string, PartitionRowCount>>>>;
 
 /** Whether a partition has been neither written to nor replaced since it was counted. */
-export const isRowCountStillValid = (now: PartitionVersion | undefined, [version, , ids]: PartitionRowCount): boolean =>
-  now !== undefined && now.version === version && now.subPartitionIds === ids;
+export const isRowCountStillValid = (
+  partition: PartitionVersion | undefined,
+  [version, , ids]: PartitionRowCount,
+): boolean => partition !== undefined && partition.version === version && partition.subPartitionIds === ids;
 
 /** A table as a backup has it. */
 export interface SavedTable {
@@ -56,29 +58,34 @@ export function savedTablesOf(
   counts: ReadonlyMap<string, RowCounts> | null,
 ): Map<string, SavedTable> {
   const copied = databases[plan.sourceDatabase];
-  const byTable = <T>(all: Readonly<Record<string, T>> = {}) => new Map(Object.entries(all));
-  const [rows, schemas, uncounted] = [
-    byTable(counts?.get(plan.sourceDatabase)),
-    byTable(copied?.schemas),
-    byTable(copied?.uncounted),
-  ];
+  const mapByTable = <T>(valuesByTable: Readonly<Record<string, T>> = {}) => new Map(Object.entries(valuesByTable));
+  const rowCounts = mapByTable(counts?.get(plan.sourceDatabase));
+  const schemas = mapByTable(copied?.schemas);
+  const uncounted = mapByTable(copied?.uncounted);
+
   // Backups of 0.4.0 and earlier do not say why counts are missing. A failed query left them without any.
-  const isUncounted = copied?.uncounted === undefined && [...rows.values()].every(one => Object.keys(one).length === 0);
+  const hasNoCounts = [...rowCounts.values()].every(countsOfTable => Object.keys(countsOfTable).length === 0);
+  const isDatabaseUncounted = copied?.uncounted === undefined && hasNoCounts;
   const doubtAbout = (table: string): string | null => {
     if (damaged?.by === 'restore') return 'the backup is damaged, although it has its files';
     if (versions === null || counts === null) return 'the bucket has lost its numbers of rows';
-    return isUncounted || uncounted.has(table) ? 'the backup could not count its rows' : null;
+    if (isDatabaseUncounted || uncounted.has(table)) return 'the backup could not count its rows';
+    return null;
   };
+
   return new Map(
     plan.tables.map(({ nameInBackup, restoredName, partition }) => {
       const partitions = [...(versions?.get(nameInBackup) ?? [])].filter(
         ([name]) => partition === undefined || name === partition,
       );
-      const saved = { name: nameInBackup, partitions: new Map(partitions), rowCounts: rows.get(nameInBackup) ?? {} };
-      return [
-        restoredName,
-        { ...saved, schema: schemas.get(nameInBackup), whyCountsProveNothing: doubtAbout(nameInBackup) },
-      ];
+      const savedTable = {
+        name: nameInBackup,
+        partitions: new Map(partitions),
+        rowCounts: rowCounts.get(nameInBackup) ?? {},
+        schema: schemas.get(nameInBackup),
+        whyCountsProveNothing: doubtAbout(nameInBackup),
+      };
+      return [restoredName, savedTable];
     }),
   );
 }
@@ -103,12 +110,9 @@ export const shortDigest = (value: unknown): string =>
 
 /** Returns a text that changes with any write to a table and with its columns, but not with its name. */
 export function tableDigest({ id, schema, partitions }: LiveTable): string {
-  const written = [...partitions.values()].filter(({ version }) => version > EMPTY_PARTITION_VERSION);
-  return shortDigest([
-    id,
-    schema,
-    written.map(({ subPartitionIds, version }) => `${subPartitionIds}:${version}`).toSorted(),
-  ]);
+  const writtenPartitions = [...partitions.values()].filter(({ version }) => version > EMPTY_PARTITION_VERSION);
+  const partitionStates = writtenPartitions.map(({ subPartitionIds, version }) => `${subPartitionIds}:${version}`);
+  return shortDigest([id, schema, partitionStates.toSorted()]);
 }
 
 /** The evidence that a table is still the one that a restore job has made. */
@@ -124,11 +128,14 @@ export type RestoreEvidence =
 export function isAsRestored(live: LiveTable, saved: SavedTable, evidence: RestoreEvidence): boolean {
   if (evidence.kind === 'recorded') return evidence.digestsByTable[live.name] === tableDigest(live);
   if (evidence.kind === 'watched') return true;
-  const { id, finishedAt } = evidence.job;
+
+  const { id: jobId, finishedAt } = evidence.job;
+  const isCreatedAfterJobBegan = live.id > jobId;
   const isUnwritten = [...live.partitions.values()].every(
     ({ version, writtenAt }) => version === EMPTY_PARTITION_VERSION || writtenAt <= finishedAt,
   );
-  return live.id > id && isUnwritten && live.schema.join() === saved.schema?.join();
+  const hasSavedSchema = live.schema.join() === saved.schema?.join();
+  return isCreatedAfterJobBegan && isUnwritten && hasSavedSchema;
 }
 
 export interface TableComparison {
@@ -160,39 +167,53 @@ export function compareTable(
   live: LiveTable,
   counted: { readonly counts: RowCounts[string]; readonly failure: string | undefined },
 ): TableComparison {
-  const [before, now] = [new Map(Object.entries(saved.rowCounts)), new Map(Object.entries(counted.counts))];
-  const [lost, gone]: [string[], string[]] = [[], []];
+  const savedCounts = new Map(Object.entries(saved.rowCounts));
+  const liveCounts = new Map(Object.entries(counted.counts));
+
   const doubts = saved.whyCountsProveNothing === null ? [] : [saved.whyCountsProveNothing];
   if (saved.schema !== undefined && saved.schema[0] !== live.schema[0]) doubts.push("its columns are not the backup's");
-  const added = new Map(live.partitions);
-  let [equal, rows, uncounted, uncountedRows] = [0, 0, 0, 0];
+
+  const lostRows: string[] = [];
+  const missingPartitions: string[] = [];
+  const equal = { equalPartitionCount: 0, rowsInEqualPartitions: 0 };
+  const uncounted = { partitions: 0, rows: 0 };
+  const unmatchedPartitions = new Map(live.partitions);
+
   for (const [partition, { version }] of saved.partitions) {
     // An unpartitioned table has one partition, named after the table.
-    const name = partition === saved.name && live.partitions.has(live.name) ? live.name : partition;
-    const [countedVersion, wanted] = version === EMPTY_PARTITION_VERSION ? [version, 0] : (before.get(partition) ?? []);
-    const [foundVersion, found] = now.get(name) ?? [];
-    if (!added.delete(name)) gone.push(`partition ${partition} is missing`);
-    else if (live.partitions.get(name)?.version !== version) doubts.push(WRITTEN_SINCE);
-    else if (countedVersion !== version) [uncounted, uncountedRows] = [uncounted + 1, uncountedRows + (found ?? 0)];
-    else if (found === undefined || foundVersion !== version) doubts.push(counted.failure ?? WRITTEN_SINCE);
-    else if (found === wanted) [equal, rows] = [equal + 1, rows + found];
-    else lost.push(`partition ${partition} has ${found} of ${wanted} rows`);
+    const liveName = partition === saved.name && live.partitions.has(live.name) ? live.name : partition;
+    const [savedCountVersion, savedRows] =
+      version === EMPTY_PARTITION_VERSION ? [version, 0] : (savedCounts.get(partition) ?? []);
+    const [liveCountVersion, liveRows] = liveCounts.get(liveName) ?? [];
+    const isPresent = unmatchedPartitions.delete(liveName);
+
+    if (!isPresent) {
+      missingPartitions.push(`partition ${partition} is missing`);
+    } else if (live.partitions.get(liveName)?.version !== version) {
+      doubts.push(WRITTEN_SINCE);
+    } else if (savedCountVersion !== version) {
+      uncounted.partitions++;
+      uncounted.rows += liveRows ?? 0;
+    } else if (liveRows === undefined || liveCountVersion !== version) {
+      doubts.push(counted.failure ?? WRITTEN_SINCE);
+    } else if (liveRows === savedRows) {
+      equal.equalPartitionCount++;
+      equal.rowsInEqualPartitions += liveRows;
+    } else {
+      lostRows.push(`partition ${partition} has ${liveRows} of ${savedRows} rows`);
+    }
   }
-  if ([...added.values()].some(({ version }) => version > EMPTY_PARTITION_VERSION)) doubts.push(WRITTEN_SINCE);
-  if (lost.length > 0)
-    return { kind: 'lost', why: abbreviateList(lost, 3), equalPartitionCount: equal, rowsInEqualPartitions: rows };
-  if (gone.length > 0)
-    return { kind: 'failed', why: abbreviateList(gone, 3), equalPartitionCount: equal, rowsInEqualPartitions: rows };
-  if (doubts[0] !== undefined)
-    return { kind: 'not-compared', why: doubts[0], equalPartitionCount: equal, rowsInEqualPartitions: rows };
-  if (uncounted === 0) return { kind: 'verified', why: '', equalPartitionCount: equal, rowsInEqualPartitions: rows };
-  return {
-    kind: 'uncounted',
-    why: `${plural(uncounted, 'partition')} changed during the backup`,
-    uncounted: { partitions: uncounted, rows: uncountedRows },
-    equalPartitionCount: equal,
-    rowsInEqualPartitions: rows,
-  };
+
+  const hasNewData = [...unmatchedPartitions.values()].some(({ version }) => version > EMPTY_PARTITION_VERSION);
+  if (hasNewData) doubts.push(WRITTEN_SINCE);
+
+  if (lostRows.length > 0) return { kind: 'lost', why: abbreviateList(lostRows, 3), ...equal };
+  if (missingPartitions.length > 0) return { kind: 'failed', why: abbreviateList(missingPartitions, 3), ...equal };
+  if (doubts[0] !== undefined) return { kind: 'not-compared', why: doubts[0], ...equal };
+  if (uncounted.partitions === 0) return { kind: 'verified', why: '', ...equal };
+
+  const why = `${plural(uncounted.partitions, 'partition')} changed during the backup`;
+  return { kind: 'uncounted', why, uncounted, ...equal };
 }
 
 const WRITTEN_SINCE = 'somebody has written to it since it came back';

@@ -56,8 +56,8 @@ export interface UnfinishedBackup {
 }
 
 /** Whether the backup is too old to resume: StarRocks' job has timed out, and one more day has passed. */
-export const isTooOldToResume = (one: Pick<UnfinishedBackup, 'name'>, now: Date): boolean =>
-  now.getTime() - backupStartTime(one).getTime() > 1000 * (BACKUP_JOB_TIMEOUT_SECONDS + 86_400);
+export const isTooOldToResume = (backup: Pick<UnfinishedBackup, 'name'>, now: Date): boolean =>
+  now.getTime() - backupStartTime(backup).getTime() > 1000 * (BACKUP_JOB_TIMEOUT_SECONDS + 86_400);
 
 export interface DatabaseWithTables extends Database {
   readonly tables: readonly string[];
@@ -104,38 +104,44 @@ export function decideBackup(
   world: BackupWorld,
 ): BackupDecision {
   const chosen = namesAllDatabases(named) ? undefined : (named ?? declared?.databases);
-  const withData = world.databases.filter(({ tables }) => tables.length > 0);
-  const names = withData.map(({ name }) => name);
-  const absent = (chosen ?? []).filter(name => !world.databases.some(one => one.name === name));
-  if (named !== undefined && absent.length > 0) {
+  const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
+  const databasesWithData = world.databases.filter(({ tables }) => tables.length > 0);
+  const namesWithData = databasesWithData.map(({ name }) => name);
+
+  const absentNames = (chosen ?? []).filter(name => !world.databases.some(database => database.name === name));
+  if (named !== undefined && absentNames.length > 0) {
     throw new DeployError({
       code: 'E_BACKUP',
-      message: `The cluster has no database ${abbreviateList(absent, 3)}.`,
+      message: `The cluster has no database ${abbreviateList(absentNames, 3)}.`,
       hint:
-        names.length === 0
+        namesWithData.length === 0
           ? 'It has none with a table.'
-          : `These have tables: ${abbreviateList(names, 8)}. Without a choice, a backup takes those of \`backup.databases\`, or all.`,
+          : `These have tables: ${abbreviateList(namesWithData, 8)}. Without a choice, a backup takes those of \`backup.databases\`, or all.`,
     });
   }
-  const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
+
   const { backupToResume, backupsToAbandon } = sortUnfinishedBackups(chosen, world);
+  const resumedSnapshots = Object.entries(backupToResume?.snapshots ?? {});
+  const resumedDatabases = resumedSnapshots.map(([name, { id, tables }]) => ({ name, id, tables }));
   // A resumed backup also copies the databases that were dropped since: its snapshots may have their last rows.
-  const begun = Object.entries(backupToResume?.snapshots ?? {}).map(([name, { id, tables }]) => ({ name, id, tables }));
   const databases = [
-    ...withData.filter(({ name }) => isChosen(name)),
-    ...begun.filter(one => !names.includes(one.name)),
+    ...databasesWithData.filter(({ name }) => isChosen(name)),
+    ...resumedDatabases.filter(({ name }) => !namesWithData.includes(name)),
   ];
-  const needsTestRestore = databases.length > 0 && isProofDue(declared, chosen, world);
-  const coming = { selectedDatabases: chosen, gapNames: [], passedTestRestore: needsTestRestore };
+
+  const hasData = databases.length > 0;
+  const needsTestRestore = hasData && isProofDue(declared, chosen, world);
+  const comingBackup = { selectedDatabases: chosen, gapNames: [], passedTestRestore: needsTestRestore };
+
   return {
     selectedDatabases: chosen,
     databases,
     backupToResume,
     backupsToAbandon,
     needsTestRestore,
-    unchosenDatabases: names.filter(name => !isChosen(name)),
-    absentDatabases: absent.filter(name => !begun.some(one => one.name === name)),
-    backupsToDelete: backupsBeyondRetention(world.backups, declared?.keep, databases.length > 0 ? coming : undefined),
+    unchosenDatabases: namesWithData.filter(name => !isChosen(name)),
+    absentDatabases: absentNames.filter(name => !resumedDatabases.some(database => database.name === name)),
+    backupsToDelete: backupsBeyondRetention(world.backups, declared?.keep, hasData ? comingBackup : undefined),
   };
 }
 
@@ -143,26 +149,34 @@ function sortUnfinishedBackups(
   chosen: SelectedDatabases,
   { unfinishedBackups, backups, clusterId, now }: BackupWorld,
 ): Pick<BackupDecision, 'backupToResume' | 'backupsToAbandon'> {
-  const isOver = (one: UnfinishedBackup): boolean =>
-    isTooOldToResume(one, now) || backups.some(({ name }) => name === one.name);
+  const isOver = (record: UnfinishedBackup): boolean =>
+    isTooOldToResume(record, now) || backups.some(({ name }) => name === record.name);
   // A backup that has no snapshot yet is left alone: another run may be just starting it.
-  const isOwn = (one: UnfinishedBackup): boolean =>
-    one.cluster_id === clusterId &&
-    selectionIncludesDatabases(one.chosen, chosen) &&
-    selectionIncludesDatabases(chosen, one.chosen) &&
-    Object.keys(one.snapshots).length > 0;
-  const resumes = unfinishedBackups.find(({ record, hasSnapshot }) => isOwn(record) && !isOver(record) && hasSnapshot);
-  const abandons = unfinishedBackups.filter(
+  const isOwn = (record: UnfinishedBackup): boolean =>
+    record.cluster_id === clusterId &&
+    selectionIncludesDatabases(record.chosen, chosen) &&
+    selectionIncludesDatabases(chosen, record.chosen) &&
+    Object.keys(record.snapshots).length > 0;
+
+  const resumable = unfinishedBackups.find(
+    ({ record, hasSnapshot }) => isOwn(record) && !isOver(record) && hasSnapshot,
+  );
+  const abandoned = unfinishedBackups.filter(
     ({ record, hasSnapshot }) => isOver(record) || (isOwn(record) && !hasSnapshot),
   );
-  return { backupToResume: resumes?.record ?? null, backupsToAbandon: abandons.map(({ record }) => record) };
+  return { backupToResume: resumable?.record ?? null, backupsToAbandon: abandoned.map(({ record }) => record) };
 }
 
 function isProofDue(declared: ClusterJson['backup'], chosen: SelectedDatabases, world: BackupWorld): boolean {
-  const last = goodBackups(world.backups).find(one => one.proven && selectionIncludesDatabases(one.chosen, chosen));
-  if (declared === undefined || last === undefined) return true;
-  const seconds = backupPeriodSeconds(declared.prove) - backupPeriodSeconds(declared.every);
-  return world.now.getTime() - backupStartTime(last).getTime() > 1000 * seconds;
+  const lastProven = goodBackups(world.backups).find(
+    backup => backup.proven && selectionIncludesDatabases(backup.chosen, chosen),
+  );
+  if (declared === undefined || lastProven === undefined) return true;
+
+  // The last test restore must still be young enough at the next backup.
+  const maxAgeSeconds = backupPeriodSeconds(declared.prove) - backupPeriodSeconds(declared.every);
+  const ageMs = world.now.getTime() - backupStartTime(lastProven).getTime();
+  return ageMs > 1000 * maxAgeSeconds;
 }
 
 /** The traits by which a whole backup with data can take the place of an older one. */
@@ -176,22 +190,31 @@ interface ReplacingBackup {
  * Returns this cluster's backups that can be deleted, because at least `keep` newer ones have all that they have.
  * Incomplete, damaged and empty backups replace none, and one with a gap replaces none without that gap. The newest
  * backup that passed a test restore is never returned.
- * @param all all backups, the newest first
+ * @param backups all backups, the newest first
  * @param coming a backup that is not made yet
  */
-export function backupsBeyondRetention(all: readonly Backup[], keep = Infinity, coming?: ReplacingBackup): Backup[] {
-  const own = all.filter(one => one.foreign !== true);
-  const proven =
-    coming?.passedTestRestore === true ? undefined : own.find(one => one.proven && one.damaged === undefined);
-  const gapsOf = (one: Backup): string[] => backupGaps(one).map(({ what }) => what);
-  return own.filter((old, at) => {
-    const newer = goodBackups(own.slice(0, at))
-      .filter(one => copiedUserDatabases(one).length > 0)
-      .map(one => ({ selectedDatabases: one.chosen, gapNames: gapsOf(one) }));
-    const replacing = [...newer, ...(coming === undefined ? [] : [coming])].filter(
+export function backupsBeyondRetention(
+  backups: readonly Backup[],
+  keep = Infinity,
+  coming?: ReplacingBackup,
+): Backup[] {
+  const ownBackups = backups.filter(backup => backup.foreign !== true);
+  const lastProven =
+    coming?.passedTestRestore === true
+      ? undefined
+      : ownBackups.find(backup => backup.proven && backup.damaged === undefined);
+  const gapsOf = (backup: Backup): string[] => backupGaps(backup).map(({ what }) => what);
+
+  return ownBackups.filter((old, index) => {
+    const newerBackups = goodBackups(ownBackups.slice(0, index))
+      .filter(backup => copiedUserDatabases(backup).length > 0)
+      .map(backup => ({ selectedDatabases: backup.chosen, gapNames: gapsOf(backup) }));
+    const candidates = coming === undefined ? newerBackups : [...newerBackups, coming];
+
+    const replacements = candidates.filter(
       ({ selectedDatabases, gapNames }) =>
         selectionIncludesDatabases(selectedDatabases, old.chosen) && gapNames.every(gap => gapsOf(old).includes(gap)),
     );
-    return old !== proven && replacing.length >= keep;
+    return old !== lastProven && replacements.length >= keep;
   });
 }

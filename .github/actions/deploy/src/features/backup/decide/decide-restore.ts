@@ -69,17 +69,20 @@ export interface RestoreDecision {
  */
 export function decideRestore(intent: RestoreIntent, world: RestoreWorld): RestoreDecision {
   const { scope } = intent;
-  const unfinished = world.backups.filter(one => resumableSteps(scope, one, world).length > 0);
+  const unfinished = world.backups.filter(backup => resumableSteps(scope, backup, world).length > 0);
   const backup = chooseBackup(world, intent, { restores: world.restores, unfinished });
   refuseIfBackupLacksScope(scope, backup, world);
-  const resumed = resumableSteps(scope, backup, world);
-  const others = planRestoreToOriginalNames(scope, backup).filter(plan => !resumed.some(isStepOf(plan)));
-  const fresh = resolveRestoreNameConflicts(scope, others, world.tables).map(plan => ({ plan, restoreToResume: null }));
+
+  const resumedSteps = resumableSteps(scope, backup, world);
+  const otherPlans = planRestoreToOriginalNames(scope, backup).filter(plan => !resumedSteps.some(isStepOf(plan)));
+  const newPlans = resolveRestoreNameConflicts(scope, otherPlans, world.tables);
+  const newSteps = newPlans.map(plan => ({ plan, restoreToResume: null }));
+
   return {
     backup,
     // Unfinished restores come first, because StarRocks may be deleting the old partitions of their tables.
-    steps: [...resumed, ...fresh],
-    restoresDefinitions: resumed.length === 0 || fresh.length > 0 || resumed.some(owesDefinitions),
+    steps: [...resumedSteps, ...newSteps],
+    restoresDefinitions: resumedSteps.length === 0 || newSteps.length > 0 || resumedSteps.some(owesDefinitions),
     results: [...damageResults(backup), ...leftOutResults(intent, backup, world)],
     notes: [
       ...foreignBackupNotes(scope, backup, world),
@@ -103,42 +106,57 @@ function resumableSteps(
     const restoreToResume = restores.find(({ what }) => what === restoredPartName(original));
     if (restoreToResume?.backup !== backup.name || restoreToResume.todo.length === 0) return [];
     if (restoreToResume.isCopy && scope.kind === 'all') return [];
+
     const plan = restoreToResume.isCopy ? withRestoredSuffix(original) : original;
     const job = jobOfRecordedRestore(restoreToResume, plan.snapshot, lastJobByDatabase.get(plan.targetDatabase));
-    const hasEnded = restoreToResume.digests !== undefined || job?.state === 'finished';
-    const isThere = plan.tables.some(({ restoredName }) => tables.get(plan.targetDatabase)?.has(restoredName));
-    return (hasEnded ? isThere : job !== undefined) ? { plan, restoreToResume } : [];
+    const hasJobEnded = restoreToResume.digests !== undefined || job?.state === 'finished';
+    const hasTables = plan.tables.some(({ restoredName }) => tables.get(plan.targetDatabase)?.has(restoredName));
+
+    const isResumable = hasJobEnded ? hasTables : job !== undefined;
+    return isResumable ? { plan, restoreToResume } : [];
   });
 }
 
 function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: RestoreWorld): void {
-  const known = [...copiedUserDatabases(backup).map(([name]) => name), ...(backup.without_tables ?? [])];
-  const names = scope.kind === 'table' ? tableNamesOf(backup) : known;
-  const wanted = scope.kind === 'all' ? (scope.databases ?? []) : [restoreScopeName(scope)];
-  const absent = wanted.find(name => !names.includes(name));
-  if (absent === undefined) return;
-  const omitted = backup.missing.find(({ what }) => what === absent || what === absent.split('.')[0]);
+  const databases = [...copiedUserDatabases(backup).map(([name]) => name), ...(backup.without_tables ?? [])];
   const tables = tableNamesOf(backup);
-  const sameTables = abbreviateList(
-    tables.filter(name => name.endsWith(`.${absent}`)),
-    5,
-  );
-  const meant =
-    sameTables || nearestMatch(absent, [...known, ...tables, ...(scope.kind === 'all' ? [] : [RESTORE_ALL])]);
-  const listing = `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`;
-  const single = meant === undefined ? listing : `Did you mean ${meant}?`;
-  const guess = splitList(absent).length > 1 ? 'Restore one table or database at a time.' : single;
-  const advice = otherBackupAdvice(world, backup, absent);
-  if (omitted === undefined)
-    throw restoreError(`The backup ${backup.name} has no database and no table ${absent}.`, advice ?? guess);
-  const message = `The backup ${backup.name} could not copy ${absent}: ${omitted.why.replace(/\.$/, '')}.`;
-  throw restoreError(message, advice ?? 'No other backup has it.');
+  const savedNames = scope.kind === 'table' ? tables : databases;
+  const wantedNames = scope.kind === 'all' ? (scope.databases ?? []) : [restoreScopeName(scope)];
+  const absentName = wantedNames.find(name => !savedNames.includes(name));
+  if (absentName === undefined) return;
+
+  const advice = otherBackupAdvice(world, backup, absentName);
+  const omitted = backup.missing.find(({ what }) => what === absentName || what === absentName.split('.')[0]);
+  if (omitted !== undefined) {
+    const message = `The backup ${backup.name} could not copy ${absentName}: ${omitted.why.replace(/\.$/, '')}.`;
+    throw restoreError(message, advice ?? 'No other backup has it.');
+  }
+
+  const message = `The backup ${backup.name} has no database and no table ${absentName}.`;
+  throw restoreError(message, advice ?? unknownNameHint(absentName, scope, databases, tables));
 }
 
-const damageResults = ({ name, damaged }: Backup): ItemResult[] =>
-  damaged === undefined
-    ? []
-    : [{ item: 'backup', name, kind: 'damaged', message: damagedBackupText(name, damaged.why) }];
+/** Guesses what a person meant by a name that is none of the backup's databases and tables. */
+function unknownNameHint(
+  name: string,
+  scope: RestoreScope,
+  databases: readonly string[],
+  tables: readonly string[],
+): string {
+  if (splitList(name).length > 1) return 'Restore one table or database at a time.';
+
+  const tablesOfThatName = tables.filter(table => table.endsWith(`.${name}`));
+  const validNames = [...databases, ...tables, ...(scope.kind === 'all' ? [] : [RESTORE_ALL])];
+  const suggestion = abbreviateList(tablesOfThatName, 5) || nearestMatch(name, validNames);
+  if (suggestion !== undefined) return `Did you mean ${suggestion}?`;
+
+  return `It has the databases ${databases.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`;
+}
+
+function damageResults({ name, damaged }: Backup): ItemResult[] {
+  if (damaged === undefined) return [];
+  return [{ item: 'backup', name, kind: 'damaged', message: damagedBackupText(name, damaged.why) }];
+}
 
 function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, world: RestoreWorld): ItemResult[] {
   const { name, chosen, missing } = backup;
@@ -146,10 +164,13 @@ function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, wor
   const results = missing
     .filter(({ what }) => isWanted(what))
     .map(({ what }): ItemResult => {
-      const message = `The backup ${name} lacks ${what}. ${otherBackupAdvice(world, backup, what) ?? 'So do all others.'}`;
+      const advice = otherBackupAdvice(world, backup, what) ?? 'So do all others.';
+      const message = `The backup ${name} lacks ${what}. ${advice}`;
       return { item: what.includes('.') ? 'table' : 'database', name: what, kind: 'left-out', message };
     });
+
   if (scope.kind !== 'all' || selectionIncludesDatabases(chosen, databases)) return results;
+
   const message = `The backup ${name} was made of ${abbreviateList(chosen ?? [], 5)} only.`;
   return [...results, { item: 'backup', name, kind: 'left-out', message }];
 }
@@ -157,30 +178,43 @@ function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, wor
 const isInScope = (scope: RestoreScope, what: string): boolean => scopeHasDatabase(scope, what.split('.')[0] ?? '');
 
 function foreignBackupNotes(scope: RestoreScope, { name, foreign }: Backup, world: RestoreWorld): string[] {
-  const another = 'Another cluster of this name, or an earlier one on these machines, has made the backup';
   if (world.externalSource !== undefined) return [];
-  if (foreign === true) return [`${another} ${name}.`];
+
+  const opening = 'Another cluster of this name, or an earlier one on these machines, has made the backup';
+  if (foreign === true) return [`${opening} ${name}.`];
+
   // The tables that came from a lost cluster may have been dropped since, and others created under their names.
   const earlier = world.backups.find(
-    one => one.foreign === true && one.name < name && planRestoreToOriginalNames(scope, one).length > 0,
+    other => other.foreign === true && other.name < name && planRestoreToOriginalNames(scope, other).length > 0,
   );
-  return earlier === undefined ? [] : [`${another} ${earlier.name}. \`--from\` takes that one.`];
+  return earlier === undefined ? [] : [`${opening} ${earlier.name}. \`--from\` takes that one.`];
 }
 
 /** Names the newer backups that `chooseBackup` does not ask about, such as those of a drill beside production. */
-const newerBackupNotes = ({ scope, backupName }: RestoreIntent, backup: Backup, { backups }: RestoreWorld): string[] =>
-  (backupName === '' ? newerSoundBackups(backups, backup, scope) : []).map(
+function newerBackupNotes({ scope, backupName }: RestoreIntent, backup: Backup, { backups }: RestoreWorld): string[] {
+  if (backupName !== '') return [];
+
+  return newerSoundBackups(backups, backup, scope).map(
     ({ name }) => `Another cluster of this name has made the newer backup ${name}. \`--from\` takes that one.`,
   );
+}
 
 /** Names the tables that only older backups have. Somebody may have dropped them by mistake before this backup. */
 function olderTableNotes(scope: RestoreScope, backup: Backup, world: RestoreWorld): string[] {
   if (scope.kind === 'table') return [];
-  const older = world.backups.filter(isOfSameCluster(backup)).filter(one => one.name < backup.name && !one.damaged);
-  const known = new Set([...tableNamesOf(backup), ...backup.missing.map(({ what }) => what)]);
-  const gone = [...new Set(older.flatMap(tableNamesOf))].filter(
-    name => isInScope(scope, name) && !known.has(name) && !known.has(name.split('.')[0] ?? ''),
+
+  const olderBackups = world.backups
+    .filter(isOfSameCluster(backup))
+    .filter(other => other.name < backup.name && !other.damaged);
+  const knownNames = new Set([...tableNamesOf(backup), ...backup.missing.map(({ what }) => what)]);
+  const goneTables = [...new Set(olderBackups.flatMap(tableNamesOf))].filter(
+    table => isInScope(scope, table) && !knownNames.has(table) && !knownNames.has(table.split('.')[0] ?? ''),
   );
-  const named = gone.map(name => `${name} (${older.find(one => backupHolds(one, name))?.name})`);
-  return gone.length === 0 ? [] : [`Only older backups have ${abbreviateList(named, 5)}. \`--from\` takes one.`];
+  if (goneTables.length === 0) return [];
+
+  const tablesWithBackups = goneTables.map(table => {
+    const lastBackup = olderBackups.find(older => backupHolds(older, table));
+    return `${table} (${lastBackup?.name})`;
+  });
+  return [`Only older backups have ${abbreviateList(tablesWithBackups, 5)}. \`--from\` takes one.`];
 }

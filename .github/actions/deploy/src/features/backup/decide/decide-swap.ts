@@ -17,9 +17,10 @@ export interface SwapDecision {
 }
 
 /** Returns the tables that a swap looks at: the original, its copy, and the name under which the original stays. */
-export function swapTableNames(what: string): { database: string; tableNames: readonly [string, string, string] } {
-  const scope = parseRestoreScope(what);
-  if (scope.kind !== 'table') throw noSuchTableError(what);
+export function swapTableNames(scopeText: string): { database: string; tableNames: readonly [string, string, string] } {
+  const scope = parseRestoreScope(scopeText);
+  if (scope.kind !== 'table') throw noSuchTableError(scopeText);
+
   const { database, table } = scope;
   return { database, tableNames: [table, `${table}${RESTORED_SUFFIX}`, `${table}_replaced`] };
 }
@@ -31,42 +32,57 @@ export function swapTableNames(what: string): { database: string; tableNames: re
  * @throws DeployError E_RESTORE if there is no such copy
  */
 export function decideSwap(
-  asked: string,
+  scopeText: string,
   tables: ReadonlyMap<string, LiveTable>,
   restores: readonly RecordedRestore[],
 ): SwapDecision {
-  const { database, tableNames } = swapTableNames(asked);
-  const [name, restored, kept] = tableNames;
-  const what = `${database}.${name}`;
+  const { database, tableNames } = swapTableNames(scopeText);
+  const [name, restoredName, replacedName] = tableNames;
+  const fullName = `${database}.${name}`;
+
   const original = tables.get(name);
-  if (original === undefined) throw noSuchTableError(what);
-  if (tables.has(restored) && tables.has(kept))
-    throw notSwappedError(what, `${database}.${kept} is there already`, 'Rename it, or drop it yourself (DROP TABLE).');
-  const record = restores.find(one => one.what === what && one.isCopy);
-  const isAsRestored = (table: LiveTable): boolean => tableDigest(table) === record?.digests?.[restored];
+  if (original === undefined) throw noSuchTableError(fullName);
+  if (tables.has(restoredName) && tables.has(replacedName)) {
+    const hint = 'Rename it, or drop it yourself (DROP TABLE).';
+    throw notSwappedError(fullName, `${database}.${replacedName} is there already`, hint);
+  }
+
+  const record = restores.find(restore => restore.what === fullName && restore.isCopy);
+  const isAsRestored = (table: LiveTable): boolean => tableDigest(table) === record?.digests?.[restoredName];
+  const quotedRestoreCommand = `\`${restoreCommand({}, [fullName])}\``;
+
   // A swap that was killed halfway has already given the copy the name for the original.
-  const copy = tables.get(restored) ?? [...tables.values()].find(one => one.name === kept && isAsRestored(one));
-  const again = `\`${restoreCommand({}, [what])}\``;
+  const copy =
+    tables.get(restoredName) ?? [...tables.values()].find(table => table.name === replacedName && isAsRestored(table));
   if (copy === undefined)
-    throw notSwappedError(what, `there is no ${database}.${restored}`, `${again} brings it back.`);
+    throw notSwappedError(
+      fullName,
+      `there is no ${database}.${restoredName}`,
+      `${quotedRestoreCommand} brings it back.`,
+    );
+
   if (record?.isVerified === true && isAsRestored(copy))
     return {
       database,
       original,
       copy,
-      newNameOfOriginal: kept,
+      newNameOfOriginal: replacedName,
       backupName: record.backup,
       savedLoads: record.loads ?? [],
     };
+
   const why = record?.isVerified === true ? 'has changed since it came back' : 'was not found equal to a backup';
-  const next = record?.todo.includes('rows') === true ? `${again} compares it` : `Drop it, and run ${again} again`;
-  const byHand = `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(copy.name)};`;
-  const hint = `${next}. If you trust it as it is, give it the grants of ${name} and run: ${byHand}`;
-  throw notSwappedError(what, `${database}.${copy.name} ${why}`, hint);
+  const awaitsComparison = record?.todo.includes('rows') === true;
+  const nextStep = awaitsComparison
+    ? `${quotedRestoreCommand} compares it`
+    : `Drop it, and run ${quotedRestoreCommand} again`;
+  const swapStatement = `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(copy.name)};`;
+  const hint = `${nextStep}. If you trust it as it is, give it the grants of ${name} and run: ${swapStatement}`;
+  throw notSwappedError(fullName, `${database}.${copy.name} ${why}`, hint);
 }
 
-const noSuchTableError = (what: string): DeployError =>
-  notSwappedError(what, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
+const noSuchTableError = (table: string): DeployError =>
+  notSwappedError(table, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
 
-export const notSwappedError = (what: string, why: string, hint = 'Fix that, and run this again.'): DeployError =>
-  restoreError(`${what} was not replaced: ${why}.`, hint);
+export const notSwappedError = (table: string, why: string, hint = 'Fix that, and run this again.'): DeployError =>
+  restoreError(`${table} was not replaced: ${why}.`, hint);

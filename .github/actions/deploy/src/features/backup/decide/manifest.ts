@@ -131,13 +131,13 @@ export interface BackupGap {
 
 /** Returns all gaps of a backup: in its definitions, in its counts of rows, and a missing image of the metadata. */
 export function backupGaps({ gaps = [], databases, metadata, cluster_snapshot }: BackupManifest): BackupGap[] {
-  const [why] = Object.values(databases).flatMap(({ uncounted = {} }) => Object.values(uncounted));
+  const [whyUncounted] = Object.values(databases).flatMap(({ uncounted = {} }) => Object.values(uncounted));
   const hasImage = metadata !== undefined || cluster_snapshot !== undefined;
-  return [
-    ...gaps,
-    ...(why === undefined ? [] : [{ what: 'numbers of rows', why }]),
-    ...(hasImage ? [] : [{ what: 'metadata of the FEs', why: 'no image was copied' }]),
-  ];
+
+  const allGaps = [...gaps];
+  if (whyUncounted !== undefined) allGaps.push({ what: 'numbers of rows', why: whyUncounted });
+  if (!hasImage) allGaps.push({ what: 'metadata of the FEs', why: 'no image was copied' });
+  return allGaps;
 }
 
 /** Returns the databases with data. Backups of 0.4.0 may also have one of this program's own, which is left out. */
@@ -177,13 +177,14 @@ export interface Backup extends BackupManifest {
 /** Returns a clause that says what is wrong with the data of a backup; null if nothing is known. */
 export function describeBackupDefect({ damaged, missing }: Backup): string | null {
   if (damaged !== undefined) return `is damaged: ${damaged.why}`;
-  const lacking = missing.map(({ what }) => what);
-  return lacking.length === 0 ? null : `lacks ${abbreviateList(lacking, 3)}`;
+
+  const missingNames = missing.map(({ what }) => what);
+  return missingNames.length === 0 ? null : `lacks ${abbreviateList(missingNames, 3)}`;
 }
 
 /** Returns the backups that this cluster made and that are complete and undamaged. */
-export const goodBackups = (all: readonly Backup[]): Backup[] =>
-  all.filter(one => one.foreign !== true && describeBackupDefect(one) === null);
+export const goodBackups = (backups: readonly Backup[]): Backup[] =>
+  backups.filter(backup => backup.foreign !== true && describeBackupDefect(backup) === null);
 
 /** Names of the objects in the folder of a backup. */
 export const BACKUP_FILE_NAMES = {
@@ -244,17 +245,20 @@ export const isManifestFromNewerRelease = (text: string): boolean =>
 
 /** Parses a backup's manifest. @returns null if the text is invalid or has an unknown format */
 export function parseBackupManifest(text: string): BackupManifest | null {
-  const found = parseJson(text) as BackupManifest | null | undefined;
-  const isKnown = found?.format === 1 || (found?.format === MANIFEST_FORMAT_VERSION && Array.isArray(found.objects));
-  return isKnown && found.databases instanceof Object && Array.isArray(found.missing) ? found : null;
+  const manifest = parseJson(text) as BackupManifest | null | undefined;
+  const hasKnownFormat =
+    manifest?.format === 1 || (manifest?.format === MANIFEST_FORMAT_VERSION && Array.isArray(manifest.objects));
+  if (!hasKnownFormat) return null;
+
+  return manifest.databases instanceof Object && Array.isArray(manifest.missing) ? manifest : null;
 }
 
 /** The databases that the user chose to back up; undefined for all. */
 export type SelectedDatabases = readonly string[] | undefined;
 
-/** Whether a backup of the databases `has` includes all the databases `wanted`. */
-export const selectionIncludesDatabases = (has: SelectedDatabases, wanted: SelectedDatabases): boolean =>
-  has === undefined || wanted?.every(name => has.includes(name)) === true;
+/** Whether a backup of the `selected` databases includes all the `wanted` databases. */
+export const selectionIncludesDatabases = (selected: SelectedDatabases, wanted: SelectedDatabases): boolean =>
+  selected === undefined || wanted?.every(name => selected.includes(name)) === true;
 
 /** The facts that distinguish a cluster from another cluster of the same name. */
 export interface ClusterIdentity {
@@ -266,23 +270,19 @@ export interface ClusterIdentity {
 
 /** Returns a cluster's identity. The cluster id comes from SHOW FRONTENDS, or else from the machines' disks. */
 export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
-  const stored = Object.values(hosts).flatMap(machine =>
-    machine.known
-      ? [
-          machine.value.fe.cluster_id,
-          machine.value.fe.state.joined_cluster_id,
-          ...Object.values(machine.value.be).map(idOf),
-        ]
-      : [],
-  );
-  return { id: frontends?.[0]?.cluster_id ?? stored.find(id => id) ?? null, frontends };
+  const idsOnDisks = Object.values(hosts).flatMap(machine => {
+    if (!machine.known) return [];
+
+    const { fe, be } = machine.value;
+    const backendIds = Object.values(be).map(data => data?.cluster_id ?? null);
+    return [fe.cluster_id, fe.state.joined_cluster_id, ...backendIds];
+  });
+  return { id: frontends?.[0]?.cluster_id ?? idsOnDisks.find(id => id) ?? null, frontends };
 }
 
-const idOf = (data: { readonly cluster_id: string | null } | undefined): string | null => data?.cluster_id ?? null;
-
 /** Marks the backups that another cluster has made. */
-export const markBackupsOfOtherClusters = (all: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
-  all.map(one => (isOwn(one, cluster) ? one : { ...one, foreign: true }));
+export const markBackupsOfOtherClusters = (backups: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
+  backups.map(backup => (isOwn(backup, cluster) ? backup : { ...backup, foreign: true }));
 
 /**
  * Whether this cluster made the backup. A backup of format 1 has no cluster id: it counts as this cluster's if the FE
@@ -291,10 +291,13 @@ export const markBackupsOfOtherClusters = (all: readonly Backup[], cluster: Clus
 function isOwn(backup: Backup, { id, frontends }: ClusterIdentity): boolean {
   if (backup.cluster_id !== undefined) return backup.cluster_id === id;
   if (frontends === null) return true;
-  const { host: from } = backup.metadata ?? {};
+
+  const { host: metadataHost } = backup.metadata ?? {};
   // Add a second, because the start time in a backup's name is rounded down to seconds.
-  const begun = backupStartTime(backup).getTime() + 1000;
-  return frontends.some(({ name, host }) => (from === undefined || host === from) && joinedAt(name) < begun);
+  const startedAtMs = backupStartTime(backup).getTime() + 1000;
+  return frontends.some(
+    ({ name, host }) => (metadataHost === undefined || host === metadataHost) && joinedAt(name) < startedAtMs,
+  );
 }
 
 /** Returns when an FE was added to the cluster, in ms. That time ends its name, as in `10.0.0.1_9010_1797537215440`. */
@@ -310,17 +313,18 @@ export interface BackupHealth {
 
 /**
  * Returns this cluster's good backups, and its newest backup if that one has a flaw.
- * @param all all backups, the newest first
+ * @param backups all backups, the newest first
  * @param wanted the databases that cluster.yaml wants backed up; a backup that does not cover them all is ignored
  */
-export function backupHealth(all: readonly Backup[], wanted: SelectedDatabases): BackupHealth {
-  const own = all.filter(one => one.foreign !== true && selectionIncludesDatabases(one.chosen, wanted));
-  const [backup] = own;
-  const gaps = backup === undefined ? [] : backupGaps(backup).map(({ what }) => what);
-  const flaw =
-    (backup && describeBackupDefect(backup)) ?? (gaps.length > 0 ? `has no ${abbreviateList(gaps, 3)}` : null);
-  return {
-    goodBackups: goodBackups(own),
-    flawedNewest: backup === undefined || flaw === null ? null : { backup, flaw },
-  };
+export function backupHealth(backups: readonly Backup[], wanted: SelectedDatabases): BackupHealth {
+  const ownBackups = backups.filter(
+    backup => backup.foreign !== true && selectionIncludesDatabases(backup.chosen, wanted),
+  );
+  const [newest] = ownBackups;
+  if (newest === undefined) return { goodBackups: [], flawedNewest: null };
+
+  const gapNames = backupGaps(newest).map(({ what }) => what);
+  const gapText = gapNames.length > 0 ? `has no ${abbreviateList(gapNames, 3)}` : null;
+  const flaw = describeBackupDefect(newest) ?? gapText;
+  return { goodBackups: goodBackups(ownBackups), flawedNewest: flaw === null ? null : { backup: newest, flaw } };
 }

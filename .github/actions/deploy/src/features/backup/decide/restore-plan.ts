@@ -41,49 +41,56 @@ export const RESTORED_SUFFIX = '_restored';
 
 /**
  * Parses the argument of the `restore` command, which says what to restore.
- * @param what `all`, a database, or a table as `sales.orders`; as in SQL, names may be in backquotes
+ * @param scopeText `all`, a database, or a table as `sales.orders`; as in SQL, names may be in backquotes
  *   and behind `default_catalog.`
  * @param databases the value of `--databases`
  * @throws DeployError E_INPUT if `databases` is given with anything but `all`
  */
-export function parseRestoreScope(what: string, databases: readonly string[] | null = null): RestoreScope {
-  if (what === RESTORE_ALL) return { kind: 'all', databases: namesAllDatabases(databases) ? null : databases };
+export function parseRestoreScope(scopeText: string, databases: readonly string[] | null = null): RestoreScope {
+  if (scopeText === RESTORE_ALL) return { kind: 'all', databases: namesAllDatabases(databases) ? null : databases };
   if (databases !== null) {
-    const hint = `Leave out \`--databases\`, or write \`${RESTORE_ALL}\` in place of ${what}.`;
+    const hint = `Leave out \`--databases\`, or write \`${RESTORE_ALL}\` in place of ${scopeText}.`;
     throw new DeployError({ code: 'E_INPUT', message: `Only \`${RESTORE_ALL}\` takes a choice of databases.`, hint });
   }
+
   // The name of a database has no dot.
-  const [first = '', ...rest] = what.replace(/^(`?)default_catalog\1\./, '').split('.');
-  const database = unquoted(first);
-  return rest.length === 0
-    ? { kind: 'database', database }
-    : { kind: 'table', database, table: unquoted(rest.join('.')) };
+  const [databasePart = '', ...tableParts] = scopeText.replace(/^(`?)default_catalog\1\./, '').split('.');
+  const database = unquoted(databasePart);
+  if (tableParts.length === 0) return { kind: 'database', database };
+  return { kind: 'table', database, table: unquoted(tableParts.join('.')) };
 }
 
 const unquoted = (name: string): string => /^`(.+)`$/s.exec(name)?.[1]?.replaceAll('``', '`') ?? name;
 
 /** Returns `all`, `sales` or `sales.orders`. */
-export const restoreScopeName = (part: RestoreScope): string =>
-  part.kind === 'all' ? RESTORE_ALL : part.kind === 'database' ? part.database : `${part.database}.${part.table}`;
+export function restoreScopeName(scope: RestoreScope): string {
+  if (scope.kind === 'all') return RESTORE_ALL;
+  if (scope.kind === 'database') return scope.database;
+  return `${scope.database}.${scope.table}`;
+}
 
-export const scopeHasDatabase = (part: RestoreScope, name: string): boolean =>
-  part.kind === 'all' ? (part.databases?.includes(name) ?? true) : part.database === name;
+export const scopeHasDatabase = (scope: RestoreScope, name: string): boolean =>
+  scope.kind === 'all' ? (scope.databases?.includes(name) ?? true) : scope.database === name;
 
-/** Returns a plan for each database in `part` whose wanted data the backup has, with the original names as targets. */
-export const planRestoreToOriginalNames = (part: RestoreScope, backup: BackupManifest): RestorePlan[] =>
-  copiedUserDatabases(backup)
-    .filter(
-      ([name, { tables }]) => scopeHasDatabase(part, name) && (part.kind !== 'table' || tables.includes(part.table)),
-    )
-    .map(([database, { snapshot, timestamp, as_of, tables: all }]) => ({
+/** Returns a plan for each database in `scope` whose wanted data the backup has, with the original names as targets. */
+export function planRestoreToOriginalNames(scope: RestoreScope, backup: BackupManifest): RestorePlan[] {
+  const wantedDatabases = copiedUserDatabases(backup).filter(
+    ([name, { tables }]) => scopeHasDatabase(scope, name) && (scope.kind !== 'table' || tables.includes(scope.table)),
+  );
+
+  return wantedDatabases.map(([database, { snapshot, timestamp, as_of, tables }]) => {
+    const wantedTables = scope.kind === 'table' ? [scope.table] : tables;
+    return {
       snapshot,
       timestamp,
       as_of,
       sourceDatabase: database,
       targetDatabase: database,
-      isWholeDatabase: part.kind !== 'table',
-      tables: (part.kind === 'table' ? [part.table] : all).map(table => ({ nameInBackup: table, restoredName: table })),
-    }));
+      isWholeDatabase: scope.kind !== 'table',
+      tables: wantedTables.map(table => ({ nameInBackup: table, restoredName: table })),
+    };
+  });
+}
 
 /** Returns the part of the backup that a plan restores: `sales` or `sales.orders`. */
 export const restoredPartName = ({ sourceDatabase, targetDatabase, tables, isWholeDatabase }: RestorePlan): string =>
@@ -93,24 +100,25 @@ export const restoredPartName = ({ sourceDatabase, targetDatabase, tables, isWho
 
 /** Returns the part with its new name, if it gets one: `sales` or `sales.orders as sales.orders_restored`. */
 export function restorePlanText(plan: RestorePlan): string {
-  const target =
-    plan.sourceDatabase === plan.targetDatabase
-      ? `${plan.targetDatabase}.${plan.tables[0]?.restoredName}`
-      : plan.targetDatabase;
-  return `${restoredPartName(plan)}${restoresUnderDifferentName(plan) ? ` as ${target}` : ''}`;
+  const partName = restoredPartName(plan);
+  if (!restoresUnderDifferentName(plan)) return partName;
+
+  const { sourceDatabase, targetDatabase, tables } = plan;
+  const newName = sourceDatabase === targetDatabase ? `${targetDatabase}.${tables[0]?.restoredName}` : targetDatabase;
+  return `${partName} as ${newName}`;
 }
 
 /** Returns the plan with `_restored` appended to its target names, for use when the original names are taken. */
-export const withRestoredSuffix = (plan: RestorePlan): RestorePlan =>
-  plan.isWholeDatabase
-    ? { ...plan, targetDatabase: `${plan.targetDatabase}${RESTORED_SUFFIX}`, isWholeDatabase: false }
-    : {
-        ...plan,
-        tables: plan.tables.map(({ nameInBackup }) => ({
-          nameInBackup,
-          restoredName: `${nameInBackup}${RESTORED_SUFFIX}`,
-        })),
-      };
+export function withRestoredSuffix(plan: RestorePlan): RestorePlan {
+  if (plan.isWholeDatabase)
+    return { ...plan, targetDatabase: `${plan.targetDatabase}${RESTORED_SUFFIX}`, isWholeDatabase: false };
+
+  const tables = plan.tables.map(({ nameInBackup }) => ({
+    nameInBackup,
+    restoredName: `${nameInBackup}${RESTORED_SUFFIX}`,
+  }));
+  return { ...plan, tables };
+}
 
 export const restoresUnderDifferentName = ({ sourceDatabase, targetDatabase, tables }: RestorePlan): boolean =>
   sourceDatabase !== targetDatabase || tables.some(table => table.nameInBackup !== table.restoredName);
@@ -121,30 +129,33 @@ export const restoresUnderDifferentName = ({ sourceDatabase, targetDatabase, tab
  * @throws DeployError E_RESTORE if no name is free
  */
 export function resolveRestoreNameConflicts(
-  part: RestoreScope,
+  scope: RestoreScope,
   plans: readonly RestorePlan[],
-  present: ExistingTables,
+  existingTables: ExistingTables,
 ): RestorePlan[] {
-  const takenIn = ({ targetDatabase, tables }: RestorePlan): string | undefined => {
-    const there = [...(present.get(targetDatabase)?.keys() ?? [])];
-    if (part.kind !== 'table') return there.length > 0 ? targetDatabase : undefined;
-    return tables
-      .filter(table => there.includes(table.restoredName))
-      .map(table => `${targetDatabase}.${table.restoredName}`)[0];
+  const takenNameOf = ({ targetDatabase, tables }: RestorePlan): string | undefined => {
+    const existingNames = [...(existingTables.get(targetDatabase)?.keys() ?? [])];
+    if (scope.kind !== 'table') return existingNames.length > 0 ? targetDatabase : undefined;
+
+    const takenTable = tables.find(table => existingNames.includes(table.restoredName));
+    return takenTable && `${targetDatabase}.${takenTable.restoredName}`;
   };
-  const taken = plans.flatMap(plan => takenIn(plan) ?? []);
-  if (taken.length === 0) return [...plans];
-  if (part.kind === 'all') {
+
+  const takenNames = plans.flatMap(plan => takenNameOf(plan) ?? []);
+  if (takenNames.length === 0) return [...plans];
+  if (scope.kind === 'all') {
     throw restoreError(
-      `The cluster has tables in ${taken.join(', ')}, which \`${RESTORE_ALL}\` would overwrite.`,
+      `The cluster has tables in ${takenNames.join(', ')}, which \`${RESTORE_ALL}\` would overwrite.`,
       'Choose the other databases with `--databases`. Or restore one database or table: it comes back beside what is there.',
     );
   }
-  const [also] = plans.flatMap(plan => takenIn(withRestoredSuffix(plan)) ?? []);
-  if (also === undefined) return plans.map(withRestoredSuffix);
+
+  const plansOfCopies = plans.map(withRestoredSuffix);
+  const [takenNameOfCopy] = plansOfCopies.flatMap(plan => takenNameOf(plan) ?? []);
+  if (takenNameOfCopy === undefined) return plansOfCopies;
   throw restoreError(
-    `${also} already exists, perhaps from an earlier restore.`,
-    `Rename it, or drop it yourself (DROP ${part.kind.toUpperCase()}).`,
+    `${takenNameOfCopy} already exists, perhaps from an earlier restore.`,
+    `Rename it, or drop it yourself (DROP ${scope.kind.toUpperCase()}).`,
   );
 }
 
@@ -155,24 +166,29 @@ export function resolveRestoreNameConflicts(
  * @returns the sentences for before and after the restore has taken the name; null if the database or table exists
  */
 export function recycleBinAdvice(
-  part: RestoreScope,
-  present: ExistingTables,
+  scope: RestoreScope,
+  existingTables: ExistingTables,
 ): Record<'before' | 'after', string> | null {
-  if (part.kind === 'all') return null;
-  const tables = present.get(part.database);
-  const isTable = part.kind === 'table' && tables !== undefined;
-  if (isTable ? tables.has(part.table) : tables !== undefined) return null;
-  const names = isTable ? [part.database, part.table] : [part.database];
-  const name = isTable ? part.table : part.database;
-  const aside = `${name}${RESTORED_SUFFIX}`;
-  const object = (last: string): string =>
-    isTable ? `TABLE ${sqlName(part.database, last)}` : `DATABASE ${sqlName(last)}`;
-  const rename = (from: string, to: string): string => `ALTER ${object(from)} RENAME ${sqlName(to)};`;
-  const recover = `RECOVER ${object(name)};`;
-  const kept = `If ${names.join('.')} was dropped in the last day and without FORCE, StarRocks may still have it, with its newest rows and its grants.`;
+  if (scope.kind === 'all') return null;
+
+  // If the database of a wanted table is gone too, the advice is about the database.
+  const tables = existingTables.get(scope.database);
+  const isAboutTable = scope.kind === 'table' && tables !== undefined;
+  const exists = isAboutTable ? tables.has(scope.table) : tables !== undefined;
+  if (exists) return null;
+
+  const name = isAboutTable ? scope.table : scope.database;
+  const fullName = isAboutTable ? `${scope.database}.${name}` : name;
+  const nameOfCopy = `${name}${RESTORED_SUFFIX}`;
+  const sqlObject = (objectName: string): string =>
+    isAboutTable ? `TABLE ${sqlName(scope.database, objectName)}` : `DATABASE ${sqlName(objectName)}`;
+  const rename = (from: string, to: string): string => `ALTER ${sqlObject(from)} RENAME ${sqlName(to)};`;
+  const recover = `RECOVER ${sqlObject(name)};`;
+
+  const opening = `If ${fullName} was dropped in the last day and without FORCE, StarRocks may still have it, with its newest rows and its grants.`;
   return {
-    before: `${kept} First try this: ${recover}`,
-    after: `${kept} To take that instead: ${rename(name, aside)} ${recover} If RECOVER fails: ${rename(aside, name)}`,
+    before: `${opening} First try this: ${recover}`,
+    after: `${opening} To take that instead: ${rename(name, nameOfCopy)} ${recover} If RECOVER fails: ${rename(nameOfCopy, name)}`,
   };
 }
 

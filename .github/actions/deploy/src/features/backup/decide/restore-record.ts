@@ -48,9 +48,9 @@ const KEPT_RESTORES = 200;
 export function newestRestoreRecord(texts: readonly string[], clusterId: string): RestoreRecord {
   let newest: RestoreRecord = { format: 1, cluster_id: clusterId, revision: 0, restores: [] };
   for (const text of texts) {
-    const found = parseJson(text) as RestoreRecord | null | undefined;
-    const isOwn = found?.format === 1 && found.cluster_id === clusterId && Array.isArray(found.restores);
-    if (isOwn && found.revision > newest.revision) newest = found;
+    const record = parseJson(text) as RestoreRecord | null | undefined;
+    const isOwn = record?.format === 1 && record.cluster_id === clusterId && Array.isArray(record.restores);
+    if (isOwn && record.revision > newest.revision) newest = record;
   }
   return newest;
 }
@@ -60,20 +60,23 @@ export function newestRestoreRecord(texts: readonly string[], clusterId: string)
  * unfinished restores that it supersedes.
  */
 export function recordWithRestores(record: RestoreRecord, entries: readonly RecordedRestore[]): RestoreRecord {
-  const isNew = (one: RecordedRestore): boolean =>
-    !record.restores.some(({ what, started }) => what === one.what && started === one.started);
-  const replaces = (old: RecordedRestore, one: RecordedRestore): boolean =>
-    one.what === old.what || (old.todo.length > 0 && supersedes(one, old) && isNew(one));
-  const others = record.restores.filter(old => !entries.some(one => replaces(old, one)));
-  const restores = [...entries, ...others].filter(({ todo }, at) => todo.length > 0 || at < KEPT_RESTORES);
+  const isNew = (entry: RecordedRestore): boolean =>
+    !record.restores.some(({ what, started }) => what === entry.what && started === entry.started);
+  const replaces = (entry: RecordedRestore, old: RecordedRestore): boolean =>
+    entry.what === old.what || (old.todo.length > 0 && supersedes(entry, old) && isNew(entry));
+
+  const keptEntries = record.restores.filter(old => !entries.some(entry => replaces(entry, old)));
+  const restores = [...entries, ...keptEntries].filter(({ todo }, index) => todo.length > 0 || index < KEPT_RESTORES);
   return { ...record, revision: record.revision + 1, restores };
 }
 
 /** Whether no run can finish an earlier restore once this one has begun. */
 function supersedes(later: RecordedRestore, earlier: RecordedRestore): boolean {
   if (later.into !== earlier.into) return false;
+
   // StarRocks remembers one job for each database, and without digests only that job could vouch for the tables.
   if (earlier.digests === undefined) return true;
+
   // A restore takes only free names. If these include one of the earlier restore, somebody has dropped that table.
   const isOfDatabase = ({ what }: RecordedRestore): boolean => !what.includes('.');
   return isOfDatabase(later) || (isOfDatabase(earlier) && !later.isCopy);

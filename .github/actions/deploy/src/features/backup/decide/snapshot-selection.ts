@@ -28,11 +28,15 @@ export class SnapshotSelection {
   /** @param present the tables that exist now @returns null to wait, and to look again */
   choose(present: readonly string[]): { readonly tables: readonly string[]; readonly isWhole: boolean } | null {
     if (this.#awaitsTable(new Set(present))) return null;
-    const isCalm = this.#setbacks < WHOLE_TRIES;
-    const tables = present.filter(name => (isCalm || this.owedTables.has(name)) && !this.whyByExcludedTable.has(name));
+
+    const takesNewTables = this.#setbacks < WHOLE_TRIES;
+    const tables = present.filter(
+      name => (takesNewTables || this.owedTables.has(name)) && !this.whyByExcludedTable.has(name),
+    );
+
     // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
     const hasTwins = new Set(present.map(name => name.toLowerCase())).size < present.length;
-    return { tables, isWhole: isCalm && !hasTwins && !this.#mustListTables };
+    return { tables, isWhole: takesNewTables && !hasTwins && !this.#mustListTables };
   }
 
   #awaitsTable(present: ReadonlySet<string>): boolean {
@@ -41,8 +45,10 @@ export class SnapshotSelection {
       if (present.has(name)) absences.delete(name);
       else absences.set(name, (absences.get(name) ?? 0) + 1);
     }
+
     const mayReturn = [...absences.values()].some(looks => looks < LOOKS_FOR_ABSENT_TABLE);
     if (!mayReturn || this.#setbacks >= PATIENT_TRIES) return false;
+
     this.#setbacks++;
     return true;
   }
@@ -59,9 +65,10 @@ export class SnapshotSelection {
    * @returns whether to try again
    */
   noteSetback(culprits: readonly string[], why: string): boolean {
-    const others = culprits.filter(name => !this.whyByExcludedTable.has(name));
-    if (this.#setbacks >= PATIENT_TRIES && others.length > 0) this.exclude(others, why);
+    const newCulprits = culprits.filter(name => !this.whyByExcludedTable.has(name));
+    if (this.#setbacks >= PATIENT_TRIES && newCulprits.length > 0) this.exclude(newCulprits, why);
     else this.#setbacks++;
+
     return this.#setbacks < MAX_TRIES;
   }
 }
