@@ -64,10 +64,10 @@ export class BackupBucket {
   /** Writes an object. @param name its path in the cluster's folder, such as `20261224T010000Z/manifest.json` */
   async write(name: string, content: string | Buffer): Promise<void> {
     await this.#client.write(`${this.#clusterFolder}${name}`, content);
-    this.#writtenObjectsByName.set(name, {
-      size: Buffer.byteLength(content),
-      etag: createHash('md5').update(content).digest('hex'),
-    });
+
+    const size = Buffer.byteLength(content);
+    const etag = createHash('md5').update(content).digest('hex');
+    this.#writtenObjectsByName.set(name, { size, etag });
   }
 
   writeJson(name: string, value: unknown): Promise<void> {
@@ -80,7 +80,8 @@ export class BackupBucket {
 
   /** Returns the text of an object; null if there is none. */
   async find(name: string): Promise<string | null> {
-    return (await this.findBytes(name))?.toString('utf8') ?? null;
+    const bytes = await this.findBytes(name);
+    return bytes?.toString('utf8') ?? null;
   }
 
   findBytes(name: string): Promise<Buffer | null> {
@@ -93,7 +94,8 @@ export class BackupBucket {
 
   /** Returns the paths of all objects in a folder, in the form that `find` accepts. */
   async names(folder: string): Promise<string[]> {
-    return (await this.objects(folder)).map(({ name }) => `${folder}${name}`);
+    const objects = await this.objects(folder);
+    return objects.map(({ name }) => `${folder}${name}`);
   }
 
   /**
@@ -101,33 +103,39 @@ export class BackupBucket {
    * @param folder ends with a slash
    */
   async objects(folder: string): Promise<StoredObject[]> {
-    const found: StoredObject[] = [];
-    for await (const page of this.#client.objects(`${this.#clusterFolder}${folder}`)) found.push(...page);
-    return found;
+    const objects: StoredObject[] = [];
+    for await (const page of this.#client.objects(`${this.#clusterFolder}${folder}`)) objects.push(...page);
+    return objects;
   }
 
   /** Like `objects`, but has those that this run has written as they were then, even if they are lost or changed. */
   async objectsAsWritten(folder: string): Promise<StoredObject[]> {
-    const listed = new Map((await this.objects(folder)).map(one => [one.name, one]));
-    const written = [...this.#writtenObjectsByName].flatMap(([path, one]) =>
-      path.startsWith(folder) ? { name: path.slice(folder.length), ...one } : [],
+    const listedObjects = await this.objects(folder);
+    const objectsByName = new Map(listedObjects.map(object => [object.name, object]));
+    const writtenObjects = [...this.#writtenObjectsByName].flatMap(([path, object]) =>
+      path.startsWith(folder) ? { name: path.slice(folder.length), ...object } : [],
     );
+
     // In a bucket that encrypts, no ETag is an MD5.
-    const keepsDigests = written.some(({ name, etag }) => listed.get(name)?.etag === etag);
-    for (const one of written) if (keepsDigests || listed.get(one.name)?.size !== one.size) listed.set(one.name, one);
-    return [...listed.values()];
+    const keepsDigests = writtenObjects.some(({ name, etag }) => objectsByName.get(name)?.etag === etag);
+    for (const written of writtenObjects) {
+      const hasOtherSize = objectsByName.get(written.name)?.size !== written.size;
+      if (keepsDigests || hasOtherSize) objectsByName.set(written.name, written);
+    }
+    return [...objectsByName.values()];
   }
 
   /**
    * Yields the objects of a snapshot, sorted by name.
-   * @param begin a prefix of their names, relative to the snapshot
+   * @param prefix a prefix of their names, relative to the snapshot
    */
-  snapshotObjects(snapshot: string, begin = ''): AsyncGenerator<StoredObject[]> {
-    return this.#client.objects(`${this.#snapshotPrefix}${snapshot}/`, begin);
+  snapshotObjects(snapshot: string, prefix = ''): AsyncGenerator<StoredObject[]> {
+    return this.#client.objects(`${this.#snapshotPrefix}${snapshot}/`, prefix);
   }
 
   async readOfSnapshot(snapshot: string, name: string): Promise<string> {
-    return (await this.#client.read(`${this.#snapshotPrefix}${snapshot}/${name}`)).toString('utf8');
+    const bytes = await this.#client.read(`${this.#snapshotPrefix}${snapshot}/${name}`);
+    return bytes.toString('utf8');
   }
 
   /** Returns the names of all snapshots in the repository, also of unfinished ones. */
@@ -137,34 +145,55 @@ export class BackupBucket {
 
   /** Returns the backups, the newest first. */
   async backups(): Promise<Backup[]> {
-    return (await this.contents()).backups;
+    const { backups } = await this.contents();
+    return backups;
   }
 
   async contents(): Promise<BucketContents> {
-    const gate = new Semaphore(PARALLEL_READS);
-    const all = new Set(await this.names(''));
-    const folders = [...new Set([...all].map(name => name.replace(/\/.*/s, '')))].filter(isBackupName);
-    const has = (folder: string, object: string): boolean => all.has(`${folder}/${object}`);
-    const isWritten = (folder: string): boolean => hasBackup(object => has(folder, object));
-    const written = folders.filter(isWritten).toReversed();
-    const read = async (folder: string): Promise<Backup | null> => {
-      const { manifest, fault } = await this.manifestOf(folder);
-      const mark = has(folder, BACKUP_FILE_NAMES.damaged)
-        ? await this.find(`${folder}/${BACKUP_FILE_NAMES.damaged}`)
-        : null;
-      const damaged = mark !== null ? readDamage(mark) : fault !== null && ({ why: fault, by: 'manifest' } as const);
-      if (manifest === null) return null;
-      const isOf040 = manifest.gaps === undefined && has(folder, BACKUP_FILE_NAMES.catalog);
-      const told = isOf040 && summarizeDefinitions(manifest, await this.definitionsOf(manifest));
-      return { ...manifest, ...told, proven: has(folder, BACKUP_FILE_NAMES.proof), ...(damaged && { damaged }) };
-    };
-    const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
+    const paths = new Set(await this.names(''));
+    const folders = [...new Set([...paths].map(path => path.replace(/\/.*/s, '')))].filter(isBackupName);
+    const has = (folder: string, object: string): boolean => paths.has(`${folder}/${object}`);
+    const holdsBackup = (folder: string): boolean => hasBackup(object => has(folder, object));
+    const backupFolders = folders.filter(holdsBackup).toReversed();
+
+    const reads = new Semaphore(PARALLEL_READS);
+    const backups = await Promise.all(
+      backupFolders.map(folder => reads.run(() => this.#readBackup(folder, object => has(folder, object)))),
+    );
+
     return {
       // Skip a folder whose manifest has another name: somebody has copied it by hand, and it is no separate backup.
-      backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
-      unreadableFolders: written.filter((folder, at) => found[at]?.name !== folder || isManifestLost(found[at])),
-      unfinishedFolders: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_FILE_NAMES.deleted)),
+      backups: backups.flatMap((backup, index) =>
+        backup !== null && backup.name === backupFolders[index] ? backup : [],
+      ),
+      unreadableFolders: backupFolders.filter((folder, index) => {
+        const backup = backups[index];
+        return backup?.name !== folder || isManifestLost(backup);
+      }),
+      unfinishedFolders: folders.filter(folder => !holdsBackup(folder) && !has(folder, BACKUP_FILE_NAMES.deleted)),
     };
+  }
+
+  /**
+   * Reads the backup in a folder, with its marks.
+   * @param hasObject whether the listing of the folder has this object
+   * @returns null if the backup is gone by now, or a newer release has written it
+   */
+  async #readBackup(folder: string, hasObject: (object: string) => boolean): Promise<Backup | null> {
+    const { manifest, fault } = await this.manifestOf(folder);
+    const damageMark = hasObject(BACKUP_FILE_NAMES.damaged)
+      ? await this.find(`${folder}/${BACKUP_FILE_NAMES.damaged}`)
+      : null;
+    if (manifest === null) return null;
+
+    const manifestDamage = fault === null ? null : ({ why: fault, by: 'manifest' } as const);
+    const damaged = damageMark === null ? manifestDamage : readDamage(damageMark);
+
+    // A manifest of 0.4.0 does not summarize the backup's definitions.
+    const lacksSummary = manifest.gaps === undefined && hasObject(BACKUP_FILE_NAMES.catalog);
+    const summary = lacksSummary && summarizeDefinitions(manifest, await this.definitionsOf(manifest));
+
+    return { ...manifest, ...summary, proven: hasObject(BACKUP_FILE_NAMES.proof), ...(damaged && { damaged }) };
   }
 
   /**
@@ -175,18 +204,21 @@ export class BackupBucket {
     // Read the manifest before its copy. The copy is written last and deleted first, so a run that writes or deletes
     // the backup at this moment never makes the manifest look lost.
     const text = await this.find(`${name}/${BACKUP_FILE_NAMES.manifest}`);
-    const copy = await this.find(`${name}/${BACKUP_FILE_NAMES.copy}`);
-    const saved = parseBackupManifest(copy ?? '');
+    const textOfCopy = await this.find(`${name}/${BACKUP_FILE_NAMES.copy}`);
+
+    const copy = parseBackupManifest(textOfCopy ?? '');
     const fault = `${BACKUP_FILE_NAMES.manifest} ${text === null ? 'is missing' : 'has changed'}`;
-    if (saved !== null && text !== copy) return { manifest: saved, fault };
+    if (copy !== null && text !== textOfCopy) return { manifest: copy, fault };
+
     const manifest = parseBackupManifest(text ?? '');
-    if (manifest !== null || isManifestFromNewerRelease(text ?? copy ?? '')) return { manifest, fault: null };
+    if (manifest !== null || isManifestFromNewerRelease(text ?? textOfCopy ?? '')) return { manifest, fault: null };
+
     // List the folder again before calling the manifest lost: another run may have deleted the backup meanwhile.
-    const left = await this.names(`${name}/`);
-    const isGone = !hasBackup(object => left.includes(`${name}/${object}`));
-    return isGone
-      ? { manifest: null, fault: null }
-      : { manifest: lostManifestPlaceholder(name), fault: `${fault}, and has no copy` };
+    const remainingPaths = await this.names(`${name}/`);
+    const isDeleted = !hasBackup(object => remainingPaths.includes(`${name}/${object}`));
+    if (isDeleted) return { manifest: null, fault: null };
+
+    return { manifest: lostManifestPlaceholder(name), fault: `${fault}, and has no copy` };
   }
 
   /** Reads a backup's users, grants, views and settings. If the bucket has lost them, they have that as their gap. */
@@ -197,7 +229,8 @@ export class BackupBucket {
 
   /** Reads a backup's row counts by database. @returns null if the bucket has lost them */
   async rowCountsOf({ name }: BackupManifest): Promise<ReadonlyMap<string, RowCounts> | null> {
-    const counts = parseJson((await this.find(`${name}/${BACKUP_FILE_NAMES.rows}`)) ?? '');
+    const text = await this.find(`${name}/${BACKUP_FILE_NAMES.rows}`);
+    const counts = parseJson(text ?? '');
     return counts instanceof Object ? new Map(Object.entries(counts)) : null;
   }
 
@@ -220,16 +253,22 @@ export class BackupBucket {
 
   /** Deletes the data of all backups that `retire` has marked for deletion, in this run or in an interrupted one. */
   async deleteRetired(): Promise<void> {
-    const all = await this.names('');
-    const needed = new Set((await this.backups()).flatMap(snapshotNamesOf));
-    for (const note of all.filter(name => name.endsWith(`/${BACKUP_FILE_NAMES.deleted}`))) {
-      const folder = note.slice(0, -BACKUP_FILE_NAMES.deleted.length);
-      if (all.includes(`${folder}${BACKUP_FILE_NAMES.manifest}`)) continue;
-      const retired = parseBackupManifest((await this.find(note)) ?? '');
-      for (const snapshot of retired === null ? [] : snapshotNamesOf(retired))
-        if (!needed.has(snapshot)) await this.deleteSnapshot(snapshot);
-      await this.remove(...all.filter(name => name.startsWith(folder) && name !== note));
-      await this.remove(note);
+    const paths = await this.names('');
+    const backups = await this.backups();
+    const neededSnapshots = new Set(backups.flatMap(snapshotNamesOf));
+
+    for (const recordPath of paths.filter(path => path.endsWith(`/${BACKUP_FILE_NAMES.deleted}`))) {
+      const folder = recordPath.slice(0, -BACKUP_FILE_NAMES.deleted.length);
+      const stillHasManifest = paths.includes(`${folder}${BACKUP_FILE_NAMES.manifest}`);
+      if (stillHasManifest) continue;
+
+      const retired = parseBackupManifest((await this.find(recordPath)) ?? '');
+      const snapshots = retired === null ? [] : snapshotNamesOf(retired);
+      for (const snapshot of snapshots) if (!neededSnapshots.has(snapshot)) await this.deleteSnapshot(snapshot);
+
+      // The record goes last, so that the next run finishes an interrupted deletion.
+      await this.remove(...paths.filter(path => path.startsWith(folder) && path !== recordPath));
+      await this.remove(recordPath);
     }
   }
 
@@ -238,8 +277,8 @@ export class BackupBucket {
    * snapshot.
    */
   async deleteSnapshot(snapshot: string): Promise<void> {
-    for (const begin of ['__info', '']) {
-      for await (const page of this.snapshotObjects(snapshot, begin))
+    for (const prefix of ['__info', '']) {
+      for await (const page of this.snapshotObjects(snapshot, prefix))
         await this.#client.delete(page.map(({ name }) => `${this.#snapshotPrefix}${snapshot}/${name}`));
     }
   }
@@ -250,18 +289,19 @@ export function summarizeDefinitions(
   backup: BackupManifest,
   saved: SavedDefinitions,
 ): Required<Pick<BackupManifest, 'gaps' | 'without_tables'>> {
-  const withTables = [...Object.keys(backup.databases), ...databasesWithoutSnapshot(backup, saved)];
+  const databasesWithTables = [...Object.keys(backup.databases), ...databasesWithoutSnapshot(backup, saved)];
   return {
     gaps: saved.definitions.untold.map(({ what, why }) => ({ what, why })),
-    without_tables: saved.definitions.databases.filter(name => !withTables.includes(name)),
+    without_tables: saved.definitions.databases.filter(name => !databasesWithTables.includes(name)),
   };
 }
 
 /** Whether a folder with these objects holds a backup, even one that has lost its manifest. */
-const hasBackup = (has: (object: string) => boolean): boolean =>
-  has(BACKUP_FILE_NAMES.manifest) ||
-  (!has(BACKUP_FILE_NAMES.deleted) &&
-    [BACKUP_FILE_NAMES.copy, BACKUP_FILE_NAMES.done, BACKUP_FILE_NAMES.proof].some(has));
+function hasBackup(hasObject: (object: string) => boolean): boolean {
+  if (hasObject(BACKUP_FILE_NAMES.manifest)) return true;
+  if (hasObject(BACKUP_FILE_NAMES.deleted)) return false;
+  return [BACKUP_FILE_NAMES.copy, BACKUP_FILE_NAMES.done, BACKUP_FILE_NAMES.proof].some(hasObject);
+}
 
 /** Parses the object that marks a backup as damaged. The backup counts as damaged even if the text is unreadable. */
 function readDamage(text: string): BackupDamage {

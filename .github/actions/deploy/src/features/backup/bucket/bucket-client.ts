@@ -64,6 +64,7 @@ export class BucketClient {
     this.#settings = settings;
     this.#options = options;
     this.#credentials = new BucketCredentialsProvider(settings);
+
     const { folder } = parseS3Location(settings.location);
     this.#keyPrefix = folder === '' ? '' : `${folder}/`;
   }
@@ -74,21 +75,26 @@ export class BucketClient {
   }
 
   async write(name: string, body: string | Buffer): Promise<void> {
-    const answer = await this.#ask({ method: 'PUT', path: objectUrlPath(`${this.#keyPrefix}${name}`), body });
+    const answer = await this.#sendWithRetries({
+      method: 'PUT',
+      path: objectUrlPath(`${this.#keyPrefix}${name}`),
+      body,
+    });
     if (answer.status >= 300) throw refusedError(`write ${name}`, answer);
   }
 
   /** @returns null if there is no such object */
   async find(name: string): Promise<Buffer | null> {
-    const answer = await this.#ask({ method: 'GET', path: objectUrlPath(`${this.#keyPrefix}${name}`) });
+    const answer = await this.#sendWithRetries({ method: 'GET', path: objectUrlPath(`${this.#keyPrefix}${name}`) });
     if (answer.status === 404 && storageErrorCode(answer) !== 'NoSuchBucket') return null;
     if (answer.status >= 300) throw refusedError(`read ${name}`, answer);
     return answer.bytes;
   }
 
   async read(name: string): Promise<Buffer> {
-    const found = await this.find(name);
-    if (found !== null) return found;
+    const bytes = await this.find(name);
+    if (bytes !== null) return bytes;
+
     throw new DeployError({
       code: 'E_STORAGE',
       message: `${this.#settings.location} has no object ${name}.`,
@@ -97,43 +103,45 @@ export class BucketClient {
   }
 
   async delete(names: readonly string[]): Promise<void> {
-    for (let at = 0; at < names.length; at += DELETED_AT_ONCE) {
+    for (let start = 0; start < names.length; start += DELETED_AT_ONCE) {
       const objects = names
-        .slice(at, at + DELETED_AT_ONCE)
+        .slice(start, start + DELETED_AT_ONCE)
         .map(name => `<Object><Key>${escapeXml(`${this.#keyPrefix}${name}`)}</Key></Object>`);
       const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`;
-      const answer = await this.#ask({ method: 'POST', path: '?delete=', body });
+
+      const answer = await this.#sendWithRetries({ method: 'POST', path: '?delete=', body });
       if (answer.status >= 300 || answer.body.includes('<Error>')) throw refusedError('delete old backups', answer);
     }
   }
 
   /**
-   * Lists the objects in `folder` whose names start with `begin`, sorted by name, in pages of up to a thousand. The
-   * names are relative to `folder`. The next page is fetched while the caller processes the current one.
+   * Lists the objects in `folder` whose names start with `namePrefix`, sorted by name, in pages of up to a thousand.
+   * The names are relative to `folder`. The next page is fetched while the caller processes the current one.
    */
-  async *objects(folder: string, begin = ''): AsyncGenerator<StoredObject[]> {
-    const cut = this.#keyPrefix.length + folder.length;
-    for await (const page of this.#pages({ prefix: `${this.#keyPrefix}${folder}${begin}` })) {
+  async *objects(folder: string, namePrefix = ''): AsyncGenerator<StoredObject[]> {
+    const folderKey = `${this.#keyPrefix}${folder}`;
+    for await (const page of this.#listPages({ prefix: `${folderKey}${namePrefix}` })) {
       yield [...page.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, entry = '']) => ({
-        name: unescapeXml(KEY.exec(entry)?.[1] ?? '').slice(cut),
-        size: Number(SIZE.exec(entry)?.[1]),
-        etag: unescapeXml(ETAG.exec(entry)?.[1] ?? '').replaceAll('"', ''),
+        name: unescapeXml(KEY_ELEMENT.exec(entry)?.[1] ?? '').slice(folderKey.length),
+        size: Number(SIZE_ELEMENT.exec(entry)?.[1]),
+        etag: unescapeXml(ETAG_ELEMENT.exec(entry)?.[1] ?? '').replaceAll('"', ''),
       }));
     }
   }
 
-  /** Returns the names of the folders that start with `begin`, without that prefix. It lists little of each. */
-  async folders(begin: string): Promise<string[]> {
-    const prefix = `${this.#keyPrefix}${begin}`;
-    const found = new Set<string>();
-    for await (const page of this.#pages({ prefix, delimiter: '/' })) {
+  /** Returns the names of the folders that start with `namePrefix`, without that prefix. It lists little of each. */
+  async folders(namePrefix: string): Promise<string[]> {
+    const prefix = `${this.#keyPrefix}${namePrefix}`;
+    const listedFolders = new Set<string>();
+    for await (const page of this.#listPages({ prefix, delimiter: '/' })) {
       for (const [, name = ''] of page.matchAll(/<CommonPrefixes>\s*<Prefix>([^<]*)\/</g))
-        found.add(unescapeXml(name).slice(prefix.length));
+        listedFolders.add(unescapeXml(name).slice(prefix.length));
     }
+
     // MinIO also lists a folder of a versioned bucket whose objects are all deleted.
-    const filled: string[] = [];
-    for (const name of found) if (await this.#hasObject(`${begin}${name}/`)) filled.push(name);
-    return filled;
+    const foldersWithObjects: string[] = [];
+    for (const name of listedFolders) if (await this.#hasObject(`${namePrefix}${name}/`)) foldersWithObjects.push(name);
+    return foldersWithObjects;
   }
 
   async #hasObject(folder: string): Promise<boolean> {
@@ -141,83 +149,97 @@ export class BucketClient {
     return false;
   }
 
-  async *#pages(asked: Readonly<Record<string, string>>): AsyncGenerator<string> {
-    const page = (token?: string): Promise<StorageResponse> => {
-      const coming = this.#ask({ method: 'GET', path: listingQuery(asked, token) });
+  async *#listPages(parameters: Readonly<Record<string, string>>): AsyncGenerator<string> {
+    const fetchPage = (token?: string): Promise<StorageResponse> => {
+      const response = this.#sendWithRetries({ method: 'GET', path: listingQuery(parameters, token) });
       // Avoid an unhandled rejection: this page is fetched ahead, and the caller may stop without awaiting it.
-      coming.catch(() => undefined);
-      return coming;
+      response.catch(() => undefined);
+      return response;
     };
-    for (let next: Promise<StorageResponse> | null = page(); next !== null; ) {
-      const answer: StorageResponse = await next;
+
+    let nextPage: Promise<StorageResponse> | null = fetchPage();
+    while (nextPage !== null) {
+      const answer: StorageResponse = await nextPage;
       const continuation = continuationOf(answer);
       if (continuation === null) throw refusedError('list its objects', answer);
-      next = continuation.token === undefined ? null : page(continuation.token);
+
+      nextPage = continuation.token === undefined ? null : fetchPage(continuation.token);
       yield answer.body;
     }
   }
 
-  async #ask(request: Request): Promise<StorageResponse> {
+  async #sendWithRetries(request: Request): Promise<StorageResponse> {
     const { retryPausesMs = SHORT_RETRY_PAUSES_MS, signal, beforeChange } = this.#options;
-    const confirm = () => (request.method === 'GET' ? undefined : beforeChange?.());
+    const confirmChange = () => (request.method === 'GET' ? undefined : beforeChange?.());
+
     // Retry only briefly until the bucket has answered once: a wrong endpoint is then likelier than a transient
     // failure.
     const hasAnswered = this.#workingBaseUrl !== null;
-    for (const ms of hasAnswered ? retryPausesMs : SHORT_RETRY_PAUSES_MS) {
-      await confirm();
-      const answer = await this.#askMachines(request).catch(error => {
-        if (hasAnswered && error instanceof DeployError && !(error instanceof AssumeRoleDeniedError)) return null;
+    const pausesMs = hasAnswered ? retryPausesMs : SHORT_RETRY_PAUSES_MS;
+
+    for (const pauseMs of pausesMs) {
+      await confirmChange();
+      const answer = await this.#sendThroughMachines(request).catch(error => {
+        const mayBeTransient = hasAnswered && error instanceof DeployError && !(error instanceof AssumeRoleDeniedError);
+        if (mayBeTransient) return null;
         throw error;
       });
       if (answer !== null && !isTransientResponse(answer)) return answer;
-      await sleep(ms, undefined, { signal }).catch(() => undefined);
+
+      await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
       if (signal?.aborted) break;
     }
-    await confirm();
-    return this.#askMachines(request);
+
+    await confirmChange();
+    return this.#sendThroughMachines(request);
   }
 
   /** Sends the request through one machine of the cluster after another, until one of them reaches the bucket. */
-  async #askMachines(request: Request): Promise<StorageResponse> {
+  async #sendThroughMachines(request: Request): Promise<StorageResponse> {
     const { machineRoutes, timeoutMs } = this.#options;
-    let last: unknown = null;
-    for (const ask of machineRoutes()) {
+    const send = (service: StorageService) => this.#sendToBaseUrls(service, request);
+
+    let lastError: unknown = null;
+    for (const route of machineRoutes()) {
       try {
-        const send = (service: StorageService) => this.#send(service, request);
-        const answer = await withStorageService(ask, this.#settings, { key: 'backup', timeoutMs }, send);
+        const answer = await withStorageService(route, this.#settings, { key: 'backup', timeoutMs }, send);
         if (answer !== null) return answer;
       } catch (error) {
         if (!(error instanceof DeployError) || error instanceof AssumeRoleDeniedError) throw error;
-        last = error;
+        lastError = error;
       }
     }
-    throw last ?? unreachableError(this.#settings.location);
+    throw lastError ?? unreachableError(this.#settings.location);
   }
 
   /** Sends the request to each possible base URL of the bucket, and remembers the first URL that works. */
-  async #send(service: StorageService, { path, ...request }: Request): Promise<StorageResponse | null> {
-    const addresses = bucketUrls(service.endpoint, parseS3Location(this.#settings.location).bucket);
+  async #sendToBaseUrls(service: StorageService, { path, ...request }: Request): Promise<StorageResponse | null> {
+    const possibleUrls = bucketUrls(service.endpoint, parseS3Location(this.#settings.location).bucket);
     const keys = await this.#credentials.keys(service);
-    let first: StorageResponse | null = null;
-    for (const address of this.#workingBaseUrl === null ? addresses : [this.#workingBaseUrl]) {
-      const sent = service.send({ ...request, url: new URL(`${address}${path}`), keys });
-      const answer: StorageResponse | null = first === null ? await sent : await sent.catch(() => null);
+    const baseUrls = this.#workingBaseUrl === null ? possibleUrls : [this.#workingBaseUrl];
+
+    let firstRefusal: StorageResponse | null = null;
+    for (const baseUrl of baseUrls) {
+      const response = service.send({ ...request, url: new URL(`${baseUrl}${path}`), keys });
+      const answer: StorageResponse | null = firstRefusal === null ? await response : await response.catch(() => null);
       if (answer !== null && answer.status < 300) {
-        this.#workingBaseUrl = address;
+        this.#workingBaseUrl = baseUrl;
         return answer;
       }
-      first ??= answer;
+      firstRefusal ??= answer;
     }
-    return first;
+    return firstRefusal;
   }
 }
 
-const [KEY, SIZE, ETAG] = [/<Key>([^<]*)</, /<Size>(\d+)</, /<ETag>([^<]*)</] as const;
+const KEY_ELEMENT = /<Key>([^<]*)</;
+const SIZE_ELEMENT = /<Size>(\d+)</;
+const ETAG_ELEMENT = /<ETag>([^<]*)</;
 
-const refusedError = (what: string, answer: StorageResponse): DeployError =>
+const refusedError = (action: string, answer: StorageResponse): DeployError =>
   new DeployError({
     code: 'E_STORAGE',
-    message: `The object storage refuses to ${what}: ${answer.status} (${storageErrorText(answer)}).`,
+    message: `The object storage refuses to ${action}: ${answer.status} (${storageErrorText(answer)}).`,
     hint: storageRefusalHint(answer, 'backup'),
   });
 

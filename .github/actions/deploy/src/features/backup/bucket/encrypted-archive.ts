@@ -41,26 +41,33 @@ export async function uploadEncrypted(
   const salt = randomBytes(SALT_BYTES);
   const hash = createHash('sha256');
   let parts = 0;
-  const hashed = async function* () {
+
+  const hashedChunks = async function* () {
     for await (const chunk of archive) {
       hash.update(chunk);
       yield chunk;
     }
   };
-  const upload = async (chunks: AsyncIterable<Buffer>) => {
-    let held: Buffer[] = [SALTED, salt];
-    let bytes = 0;
+
+  const uploadPart = (chunks: readonly Buffer[]) =>
+    bucket.write(partName(objectNamePrefix, parts++), Buffer.concat(chunks));
+  const uploadInParts = async (chunks: AsyncIterable<Buffer>) => {
+    let pendingChunks: Buffer[] = [SALTED, salt];
+    let pendingBytes = 0;
     for await (const chunk of chunks) {
-      if (bytes >= PART_BYTES) {
-        await bucket.write(partName(objectNamePrefix, parts++), Buffer.concat(held));
-        [held, bytes] = [[], 0];
+      if (pendingBytes >= PART_BYTES) {
+        await uploadPart(pendingChunks);
+        pendingChunks = [];
+        pendingBytes = 0;
       }
-      held.push(chunk);
-      bytes += chunk.length;
+      pendingChunks.push(chunk);
+      pendingBytes += chunk.length;
     }
-    await bucket.write(partName(objectNamePrefix, parts++), Buffer.concat(held));
+    await uploadPart(pendingChunks);
   };
-  await pipeline(hashed, createGzip(), createCipheriv(CIPHER, ...keyAndVector(encryptionKey, salt)), upload);
+
+  const cipher = createCipheriv(CIPHER, ...keyAndVector(encryptionKey, salt));
+  await pipeline(hashedChunks, createGzip(), cipher, uploadInParts);
   return { parts, sha256: hash.digest('hex') };
 }
 
@@ -73,19 +80,19 @@ export async function* downloadDecrypted(
   { parts, sha256 }: EncryptedArchive,
   { bucket, objectNamePrefix, encryptionKey }: ArchiveLocation,
 ): AsyncGenerator<Buffer> {
-  const first = await bucket.readBytes(partName(objectNamePrefix, 0));
-  const start = SALTED.length + SALT_BYTES;
-  const downloaded = async function* () {
-    yield first.subarray(start);
+  const firstPart = await bucket.readBytes(partName(objectNamePrefix, 0));
+  const headerBytes = SALTED.length + SALT_BYTES;
+  const salt = firstPart.subarray(SALTED.length, headerBytes);
+  const encryptedParts = async function* () {
+    yield firstPart.subarray(headerBytes);
     for (let part = 1; part < parts; part++) yield await bucket.readBytes(partName(objectNamePrefix, part));
   };
-  const decipher: Transform = createDecipheriv(
-    CIPHER,
-    ...keyAndVector(encryptionKey, first.subarray(SALTED.length, start)),
-  );
+
+  const decipher: Transform = createDecipheriv(CIPHER, ...keyAndVector(encryptionKey, salt));
   const plain = createGunzip();
   // Ignore the pipeline's rejection, because the same error is thrown by the loop over `plain` below.
-  pipeline(Readable.from(downloaded(), { highWaterMark: 1 }), decipher, plain).catch(() => undefined);
+  pipeline(Readable.from(encryptedParts(), { highWaterMark: 1 }), decipher, plain).catch(() => undefined);
+
   const hash = createHash('sha256');
   try {
     for await (const chunk of plain) {
@@ -95,6 +102,7 @@ export async function* downloadDecrypted(
   } catch (error) {
     throw error instanceof DeployError ? error : unreadableError(objectNamePrefix);
   }
+
   if (hash.digest('hex') !== sha256) throw unreadableError(objectNamePrefix);
 }
 

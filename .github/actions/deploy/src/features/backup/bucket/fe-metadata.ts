@@ -27,6 +27,7 @@ interface Connections {
   connect(): Promise<void>;
 }
 
+/** Returns the number of the image that a machine's FE has; -1 if it has none, or the machine has not answered. */
 const imageOn = (machine: World['hosts'][string] | undefined): number =>
   (machine?.known === true ? machine.value.fe.image_journal_id : null) ?? -1;
 
@@ -36,9 +37,9 @@ export class FeMetadataCopier {
   readonly #connections: Connections;
   readonly #frontends: readonly CompiledHost[];
 
-  constructor(options: RunOptions, connected: Connections) {
+  constructor(options: RunOptions, connections: Connections) {
     this.#options = options;
-    this.#connections = connected;
+    this.#connections = connections;
     this.#frontends = options.desired.cluster.hosts.filter(({ fe }) => fe !== null);
   }
 
@@ -47,41 +48,49 @@ export class FeMetadataCopier {
    * can copy data meanwhile.
    * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
    */
-  async beginUpload(backup: string, pace: JobPollingSettings): Promise<() => Promise<SavedFeMetadata>> {
+  async beginUpload(backupName: string, polling: JobPollingSettings): Promise<() => Promise<SavedFeMetadata>> {
     const { sql, hosts, machines } = this.#connections;
+
     // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
     // others' old image, which would look new if that FE were compared with itself.
-    const before = Math.max(...this.#frontends.map(({ address }) => imageOn(hosts[address])));
+    const oldImageNumber = Math.max(...this.#frontends.map(({ address }) => imageOn(hosts[address])));
     const answer = await resultOrSqlFailure(sql.query('ALTER SYSTEM CREATE IMAGE'));
+
     return async () => {
       if (answer instanceof SqlFailure) throw metadataNotSavedError(bareStarRocksErrorText(answer.message));
-      const { host, imageNumber } = await this.#waitForNewImage(before, pace);
+      const { host, imageNumber } = await this.#waitForNewImage(oldImageNumber, polling);
+
       this.#options.onProgress({ host: null, service: null, activity: 'copying the metadata of the FEs' });
-      const archive = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, imageNumber);
-      return { host: host.address, image: imageNumber, ...(await uploadEncrypted(archive, this.#location(backup))) };
+      const image = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, imageNumber);
+      const archive = await uploadEncrypted(image, this.#location(backupName));
+      return { host: host.address, image: imageNumber, ...archive };
     };
   }
 
   async #waitForNewImage(
-    before: number,
-    pace: JobPollingSettings,
+    oldImageNumber: number,
+    polling: JobPollingSettings,
   ): Promise<{ host: CompiledHost; imageNumber: number }> {
     const { desired, signal, onProgress } = this.#options;
-    const { image: seconds } = desired.cluster.timeouts;
-    const end = performance.now() + seconds * 1000;
+    const { image: timeoutSeconds } = desired.cluster.timeouts;
+    const deadline = performance.now() + timeoutSeconds * 1000;
+
     for (;;) {
-      let isHeard = false;
+      let hasAnyAnswer = false;
       for (const host of this.#frontends) {
-        const seen = await this.#connections.machines.connections.observe(host);
-        if (imageOn(seen) > before) return { host, imageNumber: imageOn(seen) };
-        isHeard ||= seen.known;
+        const machine = await this.#connections.machines.connections.observe(host);
+        const imageNumber = imageOn(machine);
+        if (imageNumber > oldImageNumber) return { host, imageNumber };
+        hasAnyAnswer ||= machine.known;
       }
-      if (performance.now() >= end)
-        throw metadataNotSavedError(`no FE has written a new image within ${seconds} s`, CHECKPOINT_HINT);
+
+      if (performance.now() >= deadline)
+        throw metadataNotSavedError(`no FE has written a new image within ${timeoutSeconds} s`, CHECKPOINT_HINT);
+
       // Reconnect if no machine answered: SSH connections may have broken during the hours of the copy.
-      if (!isHeard) await this.#connections.connect();
+      if (!hasAnyAnswer) await this.#connections.connect();
       onProgress({ host: null, service: null, activity: 'waiting for an image of the metadata' });
-      await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED_PROBLEM);
+      await waitForNextPoll(polling, signal, BACKUP_INTERRUPTED_PROBLEM);
     }
   }
 
@@ -97,16 +106,19 @@ export class FeMetadataCopier {
     const { hosts, machines } = this.#connections;
     if (metadata === undefined)
       throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
-    const reached = this.#frontends.filter(({ address }) => hosts[address]?.known === true);
+
+    const reachedHosts = this.#frontends.filter(({ address }) => hosts[address]?.known === true);
     // Prefer the machine from which the image was taken, because the metadata has the identity of that machine's FE.
-    const host = reached.find(({ address }) => address === metadata.host) ?? reached[0];
+    const host = reachedHosts.find(({ address }) => address === metadata.host) ?? reachedHosts[0];
     if (host === undefined)
       throw restoreError('No machine with an FE can be reached.', 'Start one, or check its SSH server.');
+
     const folder = restoredMetadataFolder(host, name);
     const download = async () => {
       // Download the archive once only to verify it. Its checksum is known only after the last byte, and tar, which
       // runs as root on the machine, must not get unverified data.
       for await (const _chunk of downloadDecrypted(metadata, this.#location(name)));
+
       const machine = { host, connection: machines.connections.reached(host.address) };
       await writeMetadataImage(machine, folder, downloadDecrypted(metadata, this.#location(name)));
     };
@@ -117,12 +129,13 @@ export class FeMetadataCopier {
    * Returns where the image goes in the bucket, and its encryption key. The metadata holds password hashes and the keys
    * of catalogs, which other readers of the bucket must not see.
    */
-  #location(backup: string): ArchiveLocation {
+  #location(backupName: string): ArchiveLocation {
     const { bucket, settings } = this.#connections;
     const encryptionKey = storageKeysOf(settings)?.secretAccessKey;
     if (encryptionKey === undefined)
       throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
-    return { bucket, objectNamePrefix: `${backup}/${BACKUP_FILE_NAMES.metadata}`, encryptionKey };
+
+    return { bucket, objectNamePrefix: `${backupName}/${BACKUP_FILE_NAMES.metadata}`, encryptionKey };
   }
 }
 

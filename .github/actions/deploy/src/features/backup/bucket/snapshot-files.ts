@@ -17,31 +17,33 @@ interface SnapshotLocation {
 const OBJECTS_PER_PART = 20_000;
 
 /** Returns the name of a part of the file list, relative to the backup's folder. */
-const partName = (snapshot: string, at: number): string => `files/${snapshot}.${String(at).padStart(5, '0')}.tsv.gz`;
+const partName = (snapshot: string, index: number): string =>
+  `files/${snapshot}.${String(index).padStart(5, '0')}.tsv.gz`;
 
 const sha256Of = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 
 /**
  * Yields the objects that a snapshot has in the bucket now.
- * @param begin a prefix of their names
+ * @param prefix a prefix of their names
  * @throws DeployError E_STORAGE, also if the listing is not sorted by name as in S3: a comparison would miss objects
  */
 async function* objectsInBucket(
   { bucket, snapshotName }: SnapshotLocation,
-  begin = '',
+  prefix = '',
 ): AsyncGenerator<StoredObject[]> {
-  let last = '';
-  for await (const page of bucket.snapshotObjects(snapshotName, begin)) {
+  let previousName = '';
+  for await (const page of bucket.snapshotObjects(snapshotName, prefix)) {
     for (const { name } of page) {
-      if (name < last) throw new DeployError(UNORDERED);
-      last = name;
+      if (name < previousName) throw new DeployError(UNORDERED_LISTING);
+      previousName = name;
     }
+
     // Skip entries for folders, which some object storage services list along with the objects.
     yield page.filter(({ name }) => name !== '' && !name.endsWith('/'));
   }
 }
 
-const UNORDERED = {
+const UNORDERED_LISTING = {
   code: 'E_STORAGE',
   message: 'The object storage does not list objects in the order of their names, so no backup can be checked there.',
   hint: 'Use an ordinary bucket. Directory buckets of S3 Express list in any order.',
@@ -50,68 +52,84 @@ const UNORDERED = {
 /**
  * Writes the file list of a snapshot: one line for each object, with name, size and ETag. Holds only one part of the
  * list in memory.
- * @param see is called for each object
+ * @param onObject is called for each object
  */
 async function writeFileList(
-  listed: SnapshotLocation,
-  see: (object: StoredObject) => void,
+  location: SnapshotLocation,
+  onObject: (object: StoredObject) => void,
 ): Promise<Pick<SnapshotFileList, 'objects' | 'bytes' | 'parts'>> {
-  const { bucket, backupName, snapshotName } = listed;
+  const { bucket, backupName, snapshotName } = location;
   const parts: SnapshotFileList['parts'][number][] = [];
-  let held: StoredObject[] = [];
-  let [objects, bytes] = [0, 0];
-  const flush = async () => {
-    const last = held.at(-1)?.name;
-    if (last === undefined) return;
-    const packed = gzipSync(held.map(({ name, size, etag }) => `${name}\t${size}\t${etag}\n`).join(''), { level: 1 });
+  let pendingObjects: StoredObject[] = [];
+
+  const writePart = async () => {
+    const lastName = pendingObjects.at(-1)?.name;
+    if (lastName === undefined) return;
+
+    const lines = pendingObjects.map(({ name, size, etag }) => `${name}\t${size}\t${etag}\n`);
+    const packed = gzipSync(lines.join(''), { level: 1 });
     await bucket.write(`${backupName}/${partName(snapshotName, parts.length)}`, packed);
+
     // Copy the name through a Buffer. It is a substring of the bucket's response, and would otherwise keep that whole
     // response in memory.
-    parts.push({ last: Buffer.from(last).toString(), sha256: sha256Of(packed) });
-    held = [];
+    parts.push({ last: Buffer.from(lastName).toString(), sha256: sha256Of(packed) });
+    pendingObjects = [];
   };
-  for await (const page of objectsInBucket(listed)) {
+
+  let objectCount = 0;
+  let bytes = 0;
+  for await (const page of objectsInBucket(location)) {
     for (const object of page) {
-      see(object);
+      onObject(object);
       bytes += object.size;
     }
-    objects += page.length;
-    held.push(...page);
-    if (held.length >= OBJECTS_PER_PART) await flush();
+    objectCount += page.length;
+
+    pendingObjects.push(...page);
+    if (pendingObjects.length >= OBJECTS_PER_PART) await writePart();
   }
-  await flush();
-  return { objects, bytes, parts };
+  await writePart();
+
+  return { objects: objectCount, bytes, parts };
 }
 
 /**
  * Reads the file list that a backup recorded for a snapshot, and yields its entries part by part. If a part of the list
  * is missing or has changed, yields the name of that part instead.
- * @param begin only entries whose names start with this prefix are yielded
+ * @param prefix only entries whose names start with this prefix are yielded
  */
 async function* objectsInFileList(
   { bucket, backupName, snapshotName }: SnapshotLocation,
   { parts }: SnapshotFileList,
-  begin: string,
+  prefix: string,
 ): AsyncGenerator<StoredObject[] | string> {
-  for (const [at, { last, sha256 }] of parts.entries()) {
-    if (last < begin) continue;
-    const packed = await bucket.findBytes(`${backupName}/${partName(snapshotName, at)}`);
-    if (packed === null || sha256Of(packed) !== sha256) yield partName(snapshotName, at);
-    else yield objectsIn(gunzipSync(packed).toString('utf8')).filter(({ name }) => name.startsWith(begin));
-    if (!last.startsWith(begin)) return;
+  for (const [index, { last: lastName, sha256 }] of parts.entries()) {
+    if (lastName < prefix) continue;
+
+    const packed = await bucket.findBytes(`${backupName}/${partName(snapshotName, index)}`);
+    if (packed === null || sha256Of(packed) !== sha256) yield partName(snapshotName, index);
+    else yield parseFileList(gunzipSync(packed).toString('utf8')).filter(({ name }) => name.startsWith(prefix));
+
+    // The list is sorted, so no later part has a name with the prefix.
+    if (!lastName.startsWith(prefix)) return;
   }
 }
 
-const objectsIn = (text: string): StoredObject[] =>
-  text
-    .trimEnd()
-    .split('\n')
-    .map(line => {
-      const [name = '', size, etag = ''] = line.split('\t');
-      return { name, size: Number(size), etag };
-    });
+function parseFileList(text: string): StoredObject[] {
+  const lines = text.trimEnd().split('\n');
+  return lines.map(line => {
+    const [name = '', size, etag = ''] = line.split('\t');
+    return { name, size: Number(size), etag };
+  });
+}
 
-const [DATA, HEADER, COLUMN_GROUPS, PRIMARY_KEY_HEADER, CHANGED] = [1, 2, 4, 8, 16];
+const DATA = 1;
+const HEADER = 2;
+const COLUMN_GROUPS = 4;
+const PRIMARY_KEY_HEADER = 8;
+/** One of the tablet's files has an ETag that is not the MD5 in its name. */
+const CHANGED = 16;
+
 /**
  * The kinds of a tablet's files, as bits. A BE writes a .dcgs_snapshot with each .hdr (snapshot_manager.cpp), and
  * restores a tablet without it in silence, with NULL in its generated columns.
@@ -133,54 +151,70 @@ const NO_TABLET = -1;
  * may have been deleted, or its files lost
  */
 export async function recordSnapshotFiles(
-  listed: SnapshotLocation,
-  counts: RowCounts,
+  location: SnapshotLocation,
+  rowCounts: RowCounts,
   onDoubt?: (table: string) => void,
 ): Promise<SnapshotFileList> {
   /** By tablet id, the `TABLET_FILES` that the tablet has. */
-  const tablets = new Map<number, number>();
-  const has = (tablet: number, file: number): boolean => ((tablets.get(tablet) ?? 0) & file) !== 0;
-  let [hasMeta, keepsDigests] = [false, false];
-  const list = await writeFileList(listed, ({ name, etag }) => {
+  const filesByTablet = new Map<number, number>();
+  let hasMeta = false;
+  let keepsDigests = false;
+
+  const list = await writeFileList(location, ({ name, etag }) => {
     hasMeta ||= name.startsWith('__meta.');
+
     // StarRocks ends each name with the content's MD5. That is the ETag too, unless the bucket encrypts, or the upload
     // had several parts.
     const isAsWritten = name.endsWith(`.${etag}`);
     keepsDigests ||= isAsWritten;
-    const changed = !isAsWritten && /^[\da-f]{32}$/.test(etag) && /\.[\da-f]{32}$/.test(name) ? CHANGED : 0;
-    const id = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1] ?? NO_TABLET);
-    tablets.set(id, (tablets.get(id) ?? 0) | changed | (TABLET_FILES.get(/[./](\w+)\.\w+$/.exec(name)?.[1]) ?? 0));
+    const hasOtherDigest = !isAsWritten && /^[\da-f]{32}$/.test(etag) && /\.[\da-f]{32}$/.test(name);
+
+    const tablet = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1] ?? NO_TABLET);
+    const fileKind = TABLET_FILES.get(/[./](\w+)\.\w+$/.exec(name)?.[1]) ?? 0;
+    filesByTablet.set(tablet, (filesByTablet.get(tablet) ?? 0) | fileKind | (hasOtherDigest ? CHANGED : 0));
   });
+  const has = (tablet: number, fileKinds: number): boolean => ((filesByTablet.get(tablet) ?? 0) & fileKinds) !== 0;
   const isChanged = (tablet: number): boolean => keepsDigests && has(tablet, CHANGED);
-  const info = await readSnapshotInfo(listed.bucket, listed.snapshotName);
+
+  const info = await readSnapshotInfo(location.bucket, location.snapshotName);
   const gaps = new LossCounter();
   if (info === null) gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
   if (!hasMeta) gaps.add({ table: null, count: 1, first: '__meta is missing' });
   if (isChanged(NO_TABLET)) gaps.add({ table: null, count: 1, first: '__info or __meta has changed' });
+
   const versions = info && snapshotPartitionVersions(info);
   const folders: [string, string][] = [];
   for (const [table, { id, partitions }] of Object.entries(info?.backup_objects ?? {})) {
     folders.push([table, `__ss_content/__db_${info?.id}/__tbl_${id}/`]);
+
     for (const [name, partition] of Object.entries(partitions)) {
-      const parts = [partition, ...Object.values(partition.subPartitions ?? {})];
-      const ids = parts.flatMap(one => Object.values(one.indexes)).flatMap(one => Object.keys(one.tablets).map(Number));
-      const lost = ids.filter(tablet => !tablets.has(tablet));
-      const halved = ids.filter(tablet => has(tablet, HEADER) !== has(tablet, COLUMN_GROUPS));
-      const broken = ids.filter(tablet => isChanged(tablet) || !has(tablet, HEADER | PRIMARY_KEY_HEADER));
-      const [version, rows = 0] = counts[table]?.[name] ?? [];
-      const taken = versions?.get(table)?.get(name)?.version ?? EMPTY_PARTITION_VERSION;
-      if (taken > EMPTY_PARTITION_VERSION && version !== taken && !ids.some(id => has(id, DATA))) onDoubt?.(table);
-      if (lost.length > 0) gaps.add({ table, count: lost.length, first: `the tablet ${lost[0]} is missing` });
-      else if (halved[0] !== undefined) {
-        const first = `${halved[0]}.${has(halved[0], HEADER) ? 'dcgs_snapshot' : 'hdr'} is missing`;
-        gaps.add({ table, count: halved.length, first });
+      const tablets = [partition, ...Object.values(partition.subPartitions ?? {})]
+        .flatMap(({ indexes }) => Object.values(indexes))
+        .flatMap(index => Object.keys(index.tablets).map(Number));
+      const missing = tablets.filter(tablet => !filesByTablet.has(tablet));
+      const unpaired = tablets.filter(tablet => has(tablet, HEADER) !== has(tablet, COLUMN_GROUPS));
+      const broken = tablets.filter(tablet => isChanged(tablet) || !has(tablet, HEADER | PRIMARY_KEY_HEADER));
+      const hasDataFile = tablets.some(tablet => has(tablet, DATA));
+
+      const [countedVersion, rows = 0] = rowCounts[table]?.[name] ?? [];
+      const snapshotVersion = versions?.get(table)?.get(name)?.version ?? EMPTY_PARTITION_VERSION;
+      const isCounted = countedVersion === snapshotVersion;
+      if (snapshotVersion > EMPTY_PARTITION_VERSION && !isCounted && !hasDataFile) onDoubt?.(table);
+
+      if (missing.length > 0) {
+        gaps.add({ table, count: missing.length, first: `the tablet ${missing[0]} is missing` });
+      } else if (unpaired[0] !== undefined) {
+        const first = `${unpaired[0]}.${has(unpaired[0], HEADER) ? 'dcgs_snapshot' : 'hdr'} is missing`;
+        gaps.add({ table, count: unpaired.length, first });
       } else if (broken[0] !== undefined) {
         const first = `the tablet ${broken[0]} has ${isChanged(broken[0]) ? 'a changed file' : 'no header'}`;
         gaps.add({ table, count: broken.length, first });
-      } else if (rows > 0 && version === taken && !ids.some(id => has(id, DATA)))
+      } else if (rows > 0 && isCounted && !hasDataFile) {
         gaps.add({ table, count: 1, first: `the data files of the partition ${name} are missing` });
+      }
     }
   }
+
   return { ...list, folders: Object.fromEntries(folders), gaps: gaps.all };
 }
 
@@ -189,8 +223,8 @@ class LossCounter {
   readonly #lossesByTable = new Map<string | null, MissingOrChangedFiles>();
 
   add({ table, count, first }: MissingOrChangedFiles): void {
-    const before = this.#lossesByTable.get(table);
-    this.#lossesByTable.set(table, { table, count: count + (before?.count ?? 0), first: before?.first ?? first });
+    const earlier = this.#lossesByTable.get(table);
+    this.#lossesByTable.set(table, { table, count: count + (earlier?.count ?? 0), first: earlier?.first ?? first });
   }
 
   get all(): MissingOrChangedFiles[] {
@@ -205,23 +239,24 @@ class FileListComparison {
   #bucketKeepsEtags = false;
   readonly #tableOfObject: (name: string) => string | null;
 
-  constructor(tableOf: (name: string) => string | null) {
-    this.#tableOfObject = tableOf;
+  constructor(tableOfObject: (name: string) => string | null) {
+    this.#tableOfObject = tableOfObject;
   }
 
-  see({ name, size, etag }: StoredObject, now: StoredObject | undefined): void {
-    const add = (to: LossCounter, what: string) =>
-      to.add({
-        table: this.#tableOfObject(name),
-        count: 1,
-        first: `${name.replace(/.*\/|\.[\da-f]{32}$/g, '')} ${what}`,
-      });
-    if (now === undefined) add(this.#lostFiles, 'is missing');
-    else if (now.size !== size) add(this.#lostFiles, `has ${now.size} of ${size} bytes`);
-    else if (now.etag === etag) this.#bucketKeepsEtags = true;
+  /** @param stored the object of that name that the bucket has now */
+  compare({ name, size, etag }: StoredObject, stored: StoredObject | undefined): void {
+    const countIn = (counter: LossCounter, fault: string) => {
+      const shortName = name.replace(/.*\/|\.[\da-f]{32}$/g, '');
+      counter.add({ table: this.#tableOfObject(name), count: 1, first: `${shortName} ${fault}` });
+    };
+
+    if (stored === undefined) countIn(this.#lostFiles, 'is missing');
+    else if (stored.size !== size) countIn(this.#lostFiles, `has ${stored.size} of ${size} bytes`);
+    else if (stored.etag === etag) this.#bucketKeepsEtags = true;
     // A changed ETag need not mean changed content. StarRocks ends each name with the content's MD5, so an ETag that
     // matches the name is fine. The ETag of a multipart copy (with `-`) is no MD5, and cannot be checked.
-    else if (!now.etag.includes('-') && !name.endsWith(`.${now.etag}`)) add(this.#rewrittenFiles, 'has changed');
+    else if (!stored.etag.includes('-') && !name.endsWith(`.${stored.etag}`))
+      countIn(this.#rewrittenFiles, 'has changed');
   }
 
   /**
@@ -229,10 +264,11 @@ class FileListComparison {
    * bucket that encrypts objects, which changes all ETags. Changed ETags are then ignored.
    */
   get losses(): MissingOrChangedFiles[] {
-    const all = new LossCounter();
-    for (const loss of [...this.#lostFiles.all, ...(this.#bucketKeepsEtags ? this.#rewrittenFiles.all : [])])
-      all.add(loss);
-    return all.all;
+    const rewrittenFiles = this.#bucketKeepsEtags ? this.#rewrittenFiles.all : [];
+
+    const losses = new LossCounter();
+    for (const loss of [...this.#lostFiles.all, ...rewrittenFiles]) losses.add(loss);
+    return losses.all;
   }
 }
 
@@ -248,32 +284,52 @@ export interface SnapshotFileCheckResult {
  * @param tables check only the files that a restore of these tables needs; null for all
  */
 export async function checkSnapshotFiles(
-  listed: SnapshotLocation,
+  location: SnapshotLocation,
   files: SnapshotFileList,
   tables: readonly string[] | null,
 ): Promise<SnapshotFileCheckResult> {
   const { folders, gaps } = files;
   const tablesByFolder = new Map(Object.entries(folders).map(([table, folder]) => [folder, table]));
   const comparison = new FileListComparison(name => tablesByFolder.get(tableFolderOf(name)) ?? null);
-  const wanted = Object.entries(folders).filter(([table]) => tables?.includes(table));
-  const isAll = wanted.length !== tables?.length;
-  const unread: string[] = [];
-  for (const begin of isAll ? [''] : ['__info', '__meta', ...wanted.map(([, folder]) => folder)]) {
-    const present = objectsInBucket(listed, begin);
+
+  const wantedFolders = Object.entries(folders)
+    .filter(([table]) => tables?.includes(table))
+    .map(([, folder]) => folder);
+  // Check every file also if the folder of a wanted table is unknown.
+  const checksAllFiles = wantedFolders.length !== tables?.length;
+  const prefixes = checksAllFiles ? [''] : ['__info', '__meta', ...wantedFolders];
+
+  const unreadParts = new Set<string>();
+  for (const prefix of prefixes) {
+    const listing = objectsInBucket(location, prefix);
     let page: StoredObject[] | null = [];
-    let at = 0;
-    for await (const part of objectsInFileList(listed, files, begin)) {
-      if (typeof part === 'string') unread.push(part);
-      for (const object of typeof part === 'string' ? [] : part) {
+    let index = 0;
+
+    for await (const part of objectsInFileList(location, files, prefix)) {
+      if (typeof part === 'string') {
+        unreadParts.add(part);
+        continue;
+      }
+
+      for (const object of part) {
         // Advance the bucket's listing to this object. The listing and the file list are both sorted by name.
-        while (page !== null && (page[at]?.name ?? '') < object.name)
-          if (++at >= page.length) [page, at] = [(await present.next()).value ?? null, 0];
-        comparison.see(object, page?.[at]?.name === object.name ? page[at] : undefined);
+        while (page !== null && (page[index]?.name ?? '') < object.name) {
+          index++;
+          if (index >= page.length) {
+            page = (await listing.next()).value ?? null;
+            index = 0;
+          }
+        }
+
+        const stored = page?.[index];
+        comparison.compare(object, stored?.name === object.name ? stored : undefined);
       }
     }
   }
-  const isNeeded = ({ table }: MissingOrChangedFiles): boolean => isAll || table === null || tables.includes(table);
-  return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unreadListParts: [...new Set(unread)] };
+
+  const isNeeded = ({ table }: MissingOrChangedFiles): boolean =>
+    checksAllFiles || table === null || tables.includes(table);
+  return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unreadListParts: [...unreadParts] };
 }
 
 /** Returns the table's folder in an object's name, such as `__ss_content/__db_10088/__tbl_10623/`. */
@@ -286,9 +342,11 @@ export async function checkBackupFolder(
   bucket: BackupBucket,
   { name, objects = [] }: BackupManifest,
 ): Promise<string[]> {
-  const present = new Map((await bucket.objects(`${name}/`)).map(one => [one.name, one]));
+  const storedObjects = await bucket.objects(`${name}/`);
+  const storedByName = new Map(storedObjects.map(object => [object.name, object]));
   const comparison = new FileListComparison(object => object);
-  for (const object of objects) comparison.see(object, present.get(object.name));
+  for (const object of objects) comparison.compare(object, storedByName.get(object.name));
+
   const { fault } = await bucket.manifestOf(name);
   return [...(fault === null ? [] : [fault]), ...comparison.losses.map(({ first }) => first)];
 }

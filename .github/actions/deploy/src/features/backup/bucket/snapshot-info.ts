@@ -47,6 +47,7 @@ export async function readSnapshotInfo(
 ): Promise<(SnapshotInfo & { readonly timestamp: string }) | null> {
   const file = await findSnapshotInfoFile(bucket, snapshot);
   if (file === null) return null;
+
   const text = await bucket.readOfSnapshot(snapshot, file.name);
   try {
     const info = JSON.parse(text);
@@ -60,23 +61,22 @@ export async function readSnapshotInfo(
  * Returns the sub-partitions of a partition, or the partition itself if none are listed. Older StarRocks releases list
  * sub-partitions only for a partition that has grown beyond one.
  */
-function partsOf(partition: InfoPartition): InfoPartition[] {
-  const parts = Object.values(partition.subPartitions ?? {});
-  return parts.length === 0 ? [partition] : parts;
+function subPartitionsOf(partition: InfoPartition): InfoPartition[] {
+  const subPartitions = Object.values(partition.subPartitions ?? {});
+  return subPartitions.length === 0 ? [partition] : subPartitions;
 }
 
 /** Returns the partitions as they were at the moment of the snapshot, by table and name. */
-export const snapshotPartitionVersions = ({ backup_objects }: SnapshotInfo): PartitionVersionsByTable =>
-  new Map(
-    Object.entries(backup_objects).map(([table, { partitions }]) => [
-      table,
-      new Map(
-        Object.entries(partitions)
-          .filter(([name]) => name !== PLACEHOLDER_PARTITION_NAME)
-          .map(([name, partition]) => [name, combineSubPartitionVersions(partsOf(partition))]),
-      ),
-    ]),
-  );
+export function snapshotPartitionVersions({ backup_objects }: SnapshotInfo): PartitionVersionsByTable {
+  const versionsOf = (partitions: ByName<InfoPartition>) =>
+    new Map(
+      Object.entries(partitions)
+        .filter(([name]) => name !== PLACEHOLDER_PARTITION_NAME)
+        .map(([name, partition]) => [name, combineSubPartitionVersions(subPartitionsOf(partition))]),
+    );
+
+  return new Map(Object.entries(backup_objects).map(([table, { partitions }]) => [table, versionsOf(partitions)]));
+}
 
 /**
  * Finds names that an FE without UTF-8 has garbled: it writes `?` for each non-ASCII character. StarRocks cannot
@@ -85,15 +85,19 @@ export const snapshotPartitionVersions = ({ backup_objects }: SnapshotInfo): Par
  * @returns the tables with a garbled table, partition or rollup name; null if no name is garbled, not even a view's
  */
 export function tablesWithGarbledNames({ backup_objects }: SnapshotInfo, tables: readonly string[]): string[] | null {
-  const isSpoilt = (name: string): boolean => /[?\ufffd]/.test(name) && !tables.includes(name);
-  const names = new Map(
+  const namesByTable = new Map(
     Object.entries(backup_objects).map(([table, { partitions }]) => {
       const rollups = Object.values(partitions)
-        .flatMap(partsOf)
+        .flatMap(subPartitionsOf)
         .flatMap(({ indexes }) => Object.keys(indexes));
       return [table, [table, ...Object.keys(partitions), ...rollups]];
     }),
   );
-  if (![...names.values()].flat().some(isSpoilt)) return null;
-  return tables.filter(table => names.get(table)?.some(isSpoilt) ?? /\P{ASCII}/u.test(table));
+
+  const isGarbled = (name: string): boolean => /[?\ufffd]/.test(name) && !tables.includes(name);
+  const hasGarbledName = [...namesByTable.values()].flat().some(isGarbled);
+  if (!hasGarbledName) return null;
+
+  // The snapshot does not list a table under its real name if that name itself was garbled.
+  return tables.filter(table => namesByTable.get(table)?.some(isGarbled) ?? /\P{ASCII}/u.test(table));
 }

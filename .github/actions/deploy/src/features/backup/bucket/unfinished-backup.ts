@@ -13,19 +13,26 @@ interface StoredRecord extends UnfinishedBackup {
 }
 
 const FOLDER = 'unfinished/';
-const objectOf = (name: string): string => `${FOLDER}${name}.json`;
+const recordPath = (backupName: string): string => `${FOLDER}${backupName}.json`;
 
 async function readRecord(bucket: BackupBucket, name: string): Promise<StoredRecord | null> {
-  const found = parseJson((await bucket.find(objectOf(name))) ?? '') as StoredRecord | null | undefined;
-  return found?.format === 1 && found.name === name && found.snapshots instanceof Object ? found : null;
+  const text = await bucket.find(recordPath(name));
+  const record = parseJson(text ?? '') as StoredRecord | null | undefined;
+  const isValid = record?.format === 1 && record.name === name && record.snapshots instanceof Object;
+  return isValid ? record : null;
 }
 
 /** Returns the unfinished backups of all clusters with this name, the newest first. */
 export async function unfinishedBackups(bucket: BackupBucket): Promise<UnfinishedBackup[]> {
-  const names = (await bucket.names(FOLDER)).map(object => object.slice(FOLDER.length, -'.json'.length));
-  const found: (UnfinishedBackup | null)[] = [];
-  for (const name of names.filter(isBackupName).toReversed()) found.push(await readRecord(bucket, name));
-  return found.filter(one => one !== null);
+  const paths = await bucket.names(FOLDER);
+  const names = paths.map(path => path.slice(FOLDER.length, -'.json'.length)).filter(isBackupName);
+
+  const records: UnfinishedBackup[] = [];
+  for (const name of names.toReversed()) {
+    const record = await readRecord(bucket, name);
+    if (record !== null) records.push(record);
+  }
+  return records;
 }
 
 /** Returns the folders and snapshots of the backups that a run may still resume. */
@@ -33,14 +40,15 @@ export async function filesOfResumableBackups(
   bucket: BackupBucket,
   now: Date,
 ): Promise<{ readonly backupNames: ReadonlySet<string>; readonly snapshotNames: ReadonlySet<string> }> {
-  const all = (await unfinishedBackups(bucket)).filter(one => !isTooOldToResume(one, now));
-  const snapshots = all.flatMap(one => Object.values(one.snapshots).map(({ snapshot }) => snapshot));
-  return { backupNames: new Set(all.map(({ name }) => name)), snapshotNames: new Set(snapshots) };
+  const unfinished = await unfinishedBackups(bucket);
+  const resumable = unfinished.filter(backup => !isTooOldToResume(backup, now));
+  const snapshots = resumable.flatMap(backup => Object.values(backup.snapshots).map(({ snapshot }) => snapshot));
+  return { backupNames: new Set(resumable.map(({ name }) => name)), snapshotNames: new Set(snapshots) };
 }
 
 /** Deletes the progress record of an unfinished backup, so that no run resumes it. */
 export const deleteProgressRecord = (bucket: BackupBucket, { name }: Pick<UnfinishedBackup, 'name'>): Promise<void> =>
-  bucket.remove(objectOf(name));
+  bucket.remove(recordPath(name));
 
 /**
  * Records the progress of this run's backup in the bucket, so that another run can resume it. The record also names the
@@ -56,9 +64,9 @@ export class BackupProgressRecord {
   }
 
   static async take(bucket: BackupBucket, backup: UnfinishedBackup): Promise<BackupProgressRecord> {
-    const note = new BackupProgressRecord(bucket, backup);
-    await note.#write();
-    return note;
+    const record = new BackupProgressRecord(bucket, backup);
+    await record.#write();
+    return record;
   }
 
   get name(): string {
@@ -74,8 +82,11 @@ export class BackupProgressRecord {
    * @throws DeployError as `checkOwner` does
    */
   async save(snapshots: ReadonlyMap<string, StartedSnapshot>): Promise<void> {
-    const before = this.snapshots;
-    if (before.size === snapshots.size && [...snapshots].every(([name, begun]) => before.get(name) === begun)) return;
+    const saved = this.snapshots;
+    const isUnchanged =
+      saved.size === snapshots.size && [...snapshots].every(([database, snapshot]) => saved.get(database) === snapshot);
+    if (isUnchanged) return;
+
     await this.checkOwner();
     this.#storedRecord = { ...this.#storedRecord, snapshots: Object.fromEntries(snapshots) };
     await this.#write();
@@ -86,7 +97,9 @@ export class BackupProgressRecord {
    * @throws DeployError E_LOCKED if another run has taken over
    */
   async checkOwner(): Promise<void> {
-    if ((await readRecord(this.#bucket, this.name))?.run === this.#storedRecord.run) return;
+    const recordInBucket = await readRecord(this.#bucket, this.name);
+    if (recordInBucket?.run === this.#storedRecord.run) return;
+
     throw new DeployError({
       code: 'E_LOCKED',
       step: 'backup',
@@ -96,6 +109,6 @@ export class BackupProgressRecord {
   }
 
   #write(): Promise<void> {
-    return this.#bucket.write(objectOf(this.name), JSON.stringify(this.#storedRecord));
+    return this.#bucket.write(recordPath(this.name), JSON.stringify(this.#storedRecord));
   }
 }
