@@ -57,54 +57,67 @@ const valueOrNull = (text = 'NULL'): string | null => (text === 'NULL' || text =
 
 /** Reads all roles and users with their rights. @throws SqlFailure */
 export async function readAccounts(sql: Queryable): Promise<Accounts> {
-  const all: ParsedGrants[] = [];
-  const rolesOf = async (whom: string, to: Grantee): Promise<readonly string[]> => {
-    const rights = parseGrantRows(await sql.query(`SHOW GRANTS FOR ${whom}`), to);
-    all.push(rights);
-    return rights.roles;
+  const grantsOfEach: ParsedGrants[] = [];
+  /** Adds the grants of a user or a role to `grantsOfEach`. @returns the roles that it has */
+  const readGrantsOf = async (granteeText: string, grantee: Grantee): Promise<readonly string[]> => {
+    const parsed = parseGrantRows(await sql.query(`SHOW GRANTS FOR ${granteeText}`), grantee);
+    grantsOfEach.push(parsed);
+    return parsed.roles;
   };
+
   const roles: SqlRole[] = [];
   for (const { Name: name = '', Builtin: builtin = 'false', Comment: comment } of await sql.query('SHOW ROLES')) {
     if (builtin.toLowerCase() === 'true' && name !== PUBLIC_ROLE) continue;
+
     const role = { role: name };
-    roles.push({ name, comment: valueOrNull(comment) ?? '', roles: await rolesOf(granteeSql(role), role) });
+    roles.push({ name, comment: valueOrNull(comment) ?? '', roles: await readGrantsOf(granteeSql(role), role) });
   }
+
   const users: SqlUser[] = [];
   for (const row of await sql.query('SHOW ALL AUTHENTICATION')) {
     const identity = row['UserIdentity'] ?? '';
     const user = parseUserName(identity);
-    if (user === null) all.push({ roles: [], grants: [], unparsedGrants: [`all rights of ${identity}`] });
-    else users.push({ ...user, login: loginOf(row), roles: await rolesOf(userIdentitySql(user), { user }) });
+    if (user === null) grantsOfEach.push({ roles: [], grants: [], unparsedGrants: [`all rights of ${identity}`] });
+    else users.push({ ...user, login: loginOf(row), roles: await readGrantsOf(userIdentitySql(user), { user }) });
   }
-  return { roles, users, grants: all.flatMap(one => one.grants), otherRights: all.flatMap(one => one.unparsedGrants) };
+
+  return {
+    roles,
+    users,
+    grants: grantsOfEach.flatMap(({ grants }) => grants),
+    otherRights: grantsOfEach.flatMap(({ unparsedGrants }) => unparsedGrants),
+  };
 }
 
-function loginOf({ Password: password, AuthPlugin: named, UserForAuthPlugin: as }: SqlRow): SqlUser['login'] {
-  const plugin = valueOrNull(named)?.toLowerCase() ?? NATIVE;
-  if (plugin !== NATIVE) return { plugin, as: valueOrNull(as) };
-  return password === 'No' ? 'open' : 'password';
+function loginOf(row: SqlRow): SqlUser['login'] {
+  const plugin = valueOrNull(row['AuthPlugin'])?.toLowerCase() ?? NATIVE_PLUGIN;
+  if (plugin !== NATIVE_PLUGIN) return { plugin, as: valueOrNull(row['UserForAuthPlugin']) };
+  return row['Password'] === 'No' ? 'open' : 'password';
 }
 
-const NATIVE = 'mysql_native_password';
+const NATIVE_PLUGIN = 'mysql_native_password';
 
 /**
  * Reads the default roles and properties of users. Closes the session of `sql`, so nothing else may use it meanwhile.
  * @throws SqlFailure
  */
 export async function readLoginSettings(sql: Session, users: readonly SqlUser[]): Promise<LoginSettings[]> {
-  const found: LoginSettings[] = [];
+  const settings: LoginSettings[] = [];
+
   for (const { name, host, isDomain, roles } of users) {
     const user = { name, host, isDomain };
     const rows = await sql.query(`SHOW PROPERTY FOR ${sqlLiteral(name)}`);
     const properties = rows.flatMap(({ Key: key = '', Value: value }) =>
       valueOrNull(value) === null ? [] : [[key, value]],
     );
+
     // Skip the lookup of active roles for root: its roles cannot be changed, so all of them count as active.
-    const inForce = roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
-    const defaultRoles = inForce === null ? null : roles.filter(role => inForce.includes(role));
-    found.push({ user, defaultRoles, properties: Object.fromEntries(properties) });
+    const activeRoles = roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
+    const defaultRoles = activeRoles === null ? null : roles.filter(role => activeRoles.includes(role));
+    settings.push({ user, defaultRoles, properties: Object.fromEntries(properties) });
   }
-  return found;
+
+  return settings;
 }
 
 /**
@@ -115,10 +128,12 @@ async function rolesAtLogin(sql: Session, user: UserName): Promise<string[] | nu
   try {
     await sql.query(`EXECUTE AS ${userIdentitySql(user)} WITH NO REVERT`);
     // Without CONCAT, releases before March 2026 put the roles into both columns.
-    const [{ who, roles = '' } = {}] = await sql.query('SELECT CONCAT(CURRENT_USER()) AS who, CURRENT_ROLE() AS roles');
+    const [row = {}] = await sql.query('SELECT CONCAT(CURRENT_USER()) AS who, CURRENT_ROLE() AS roles');
+    const { who: sessionUser, roles = '' } = row;
+
     // Check that the session still runs as the impersonated user. After a reconnect between the two statements, the
     // roles would be those of this program's own SQL user.
-    return who === userIdentitySql(user) ? roles.split(/, */) : null;
+    return sessionUser === userIdentitySql(user) ? roles.split(/, */) : null;
   } catch (error) {
     if (!isSqlRefusal(error)) throw error;
     return null;
@@ -132,74 +147,84 @@ export const LOCKED_PASSWORD_HASH = `*${'0'.repeat(40)}`;
 
 function userStatement(user: SqlUser): string {
   const { login } = user;
-  if (login === 'open') return `CREATE USER IF NOT EXISTS ${userIdentitySql(user)}`;
-  const { plugin, as } = login === 'password' ? { plugin: NATIVE, as: LOCKED_PASSWORD_HASH } : login;
-  return `CREATE USER IF NOT EXISTS ${userIdentitySql(user)} IDENTIFIED WITH ${sqlName(plugin)}${as === null ? '' : ` AS ${sqlLiteral(as)}`}`;
+  const create = `CREATE USER IF NOT EXISTS ${userIdentitySql(user)}`;
+  if (login === 'open') return create;
+
+  const { plugin, as } = login === 'password' ? { plugin: NATIVE_PLUGIN, as: LOCKED_PASSWORD_HASH } : login;
+  const asClause = as === null ? '' : ` AS ${sqlLiteral(as)}`;
+  return `${create} IDENTIFIED WITH ${sqlName(plugin)}${asClause}`;
 }
 
 /** How a restored user logs in who had a password. */
 export const LOCKED = 'with a password that nobody knows';
 
-const loginText = ({ login }: SqlUser): string =>
-  login === 'open'
-    ? 'with no password at all, so anybody can log in under that name'
-    : login === 'password'
-      ? LOCKED
-      : `with a login by ${login.plugin}`;
+function loginText({ login }: SqlUser): string {
+  if (login === 'open') return 'with no password at all, so anybody can log in under that name';
+  if (login === 'password') return LOCKED;
+  return `with a login by ${login.plugin}`;
+}
 
-const granteeName = (to: Grantee): string => ('role' in to ? `the role ${to.role}` : userIdentitySql(to.user));
+const granteeName = (grantee: Grantee): string =>
+  'role' in grantee ? `the role ${grantee.role}` : userIdentitySql(grantee.user);
 
 /** Returns the changes that create roles and users, without grants. Existing users keep their passwords. */
 export function userAndRoleChanges(wanted: Accounts, present: Accounts): SqlChange[] {
-  const roles = wanted.roles.map(({ name, comment }): SqlChange => {
+  const roleChanges = wanted.roles.map(({ name, comment }): SqlChange => {
     const what = granteeName({ role: name });
-    const create = `CREATE ROLE IF NOT EXISTS ${sqlName(name)}${comment === '' ? '' : ` COMMENT ${sqlLiteral(comment)}`}`;
-    const statements = present.roles.some(role => role.name === name) ? [] : [create];
+    const commentClause = comment === '' ? '' : ` COMMENT ${sqlLiteral(comment)}`;
+    const exists = present.roles.some(role => role.name === name);
     return {
       what,
-      statements,
+      statements: exists ? [] : [`CREATE ROLE IF NOT EXISTS ${sqlName(name)}${commentClause}`],
       ...(name !== PUBLIC_ROLE && { gainedRight: { verb: 'create', grantee: what, loginOrRight: '' } }),
     };
   });
-  const known = new Set(present.users.map(userIdentitySql));
-  const users = wanted.users.map((user): SqlChange => {
+
+  const existingUsers = new Set(present.users.map(userIdentitySql));
+  const userChanges = wanted.users.map((user): SqlChange => {
     const grantee = userIdentitySql(user);
     const gainedRight = { verb: 'create', grantee, loginOrRight: loginText(user) } as const;
     return {
       what: `the user ${grantee}`,
-      statements: known.has(grantee) ? [] : [userStatement(user)],
+      statements: existingUsers.has(grantee) ? [] : [userStatement(user)],
       ...(!isRoot(user) && { gainedRight }),
     };
   });
-  return [...roles, ...users];
+
+  return [...roleChanges, ...userChanges];
 }
 
 /** Every cluster has this user, with all rights. */
 const isRoot = ({ name, host }: UserName): boolean => name === 'root' && host === '%';
 
 function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
-  const change = (statement: string, to: Grantee, loginOrRight: string): SqlChange => ({
-    what: statement,
-    statements: [statement],
-    ...(!('user' in to && isRoot(to.user)) && {
-      gainedRight: { verb: 'give', grantee: granteeName(to), loginOrRight },
-    }),
+  const privilegeChanges = grants.map((grant): SqlChange => {
+    if (isUnambiguous(grant)) return rightChange(grantStatement(grant), grant.to, rightText(grant).replaceAll('`', ''));
+
+    const what = `a right of ${granteeName(grant.to)}`;
+    return {
+      what,
+      statements: [],
+      whyLeftOut: `The backup has ${what} in a form that could mean more. It was not given.`,
+    };
   });
-  const memberships = (of: readonly string[], to: Grantee): SqlChange[] =>
-    of.map(role => change(`GRANT ${sqlName(role)} TO ${granteeSql(to)}`, to, `the role ${role}`));
+
+  const membershipChanges = (grantedRoles: readonly string[], grantee: Grantee): SqlChange[] =>
+    grantedRoles.map(role =>
+      rightChange(`GRANT ${sqlName(role)} TO ${granteeSql(grantee)}`, grantee, `the role ${role}`),
+    );
+
   return [
-    ...grants.map(grant => {
-      if (isUnambiguous(grant)) return change(grantStatement(grant), grant.to, rightText(grant).replaceAll('`', ''));
-      const what = `a right of ${granteeName(grant.to)}`;
-      return {
-        what,
-        statements: [],
-        whyLeftOut: `The backup has ${what} in a form that could mean more. It was not given.`,
-      };
-    }),
-    ...roles.flatMap(one => memberships(one.roles, { role: one.name })),
-    ...users.flatMap(user => memberships(user.roles, { user })),
+    ...privilegeChanges,
+    ...roles.flatMap(role => membershipChanges(role.roles, { role: role.name })),
+    ...users.flatMap(user => membershipChanges(user.roles, { user })),
   ];
+}
+
+function rightChange(statement: string, grantee: Grantee, right: string): SqlChange {
+  const change = { what: statement, statements: [statement] };
+  if ('user' in grantee && isRoot(grantee.user)) return change;
+  return { ...change, gainedRight: { verb: 'give', grantee: granteeName(grantee), loginOrRight: right } };
 }
 
 /** Every new cluster has this grant (AuthorizationMgr.java), so its presence is no gain from an earlier restore. */
@@ -212,10 +237,12 @@ const BUILT_IN_GRANT = grantStatement({
 
 /** Returns the changes that grant privileges and roles. The objects of the grants must exist. */
 export function grantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
-  const given = new Set(rightChanges(present).map(({ what }) => what));
-  return rightChanges(wanted).map(one => {
-    if (!given.has(one.what)) return one;
-    return one.what === BUILT_IN_GRANT ? { what: one.what, statements: [] } : { ...one, statements: [] };
+  const presentRights = new Set(rightChanges(present).map(({ what }) => what));
+
+  return rightChanges(wanted).map(change => {
+    if (!presentRights.has(change.what)) return change;
+    if (change.what === BUILT_IN_GRANT) return { what: change.what, statements: [] };
+    return { ...change, statements: [] };
   });
 }
 
@@ -226,16 +253,19 @@ export function grantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
 export function loginSettingChanges(wanted: readonly LoginSettings[], present: readonly LoginSettings[]): SqlChange[] {
   return wanted.flatMap(({ user, defaultRoles, properties }) => {
     const grantee = userIdentitySql(user);
-    const now = present.find(one => userIdentitySql(one.user) === grantee);
-    const changes = Object.entries(properties).map(([key, value]) => ({
+    const current = present.find(settings => userIdentitySql(settings.user) === grantee);
+
+    const propertyChanges = Object.entries(properties).map(([key, value]) => ({
       what: `the property ${key} of ${grantee}`,
-      statements: now?.properties[key] === value ? [] : [propertyStatement(user, key, value)],
+      statements: current?.properties[key] === value ? [] : [propertyStatement(user, key, value)],
     }));
-    if (defaultRoles === null || defaultRoles.length === 0 || isRoot(user)) return changes;
-    const roles = new Set([...(now?.defaultRoles ?? []), ...defaultRoles]);
-    const statements = roles.size === now?.defaultRoles?.length ? [] : [defaultRolesStatement(user, [...roles])];
+    if (defaultRoles === null || defaultRoles.length === 0 || isRoot(user)) return propertyChanges;
+
+    const mergedRoles = new Set([...(current?.defaultRoles ?? []), ...defaultRoles]);
+    const hasAllAlready = mergedRoles.size === current?.defaultRoles?.length;
+    const statements = hasAllAlready ? [] : [defaultRolesStatement(user, [...mergedRoles])];
     const gainedRight = { verb: 'give', grantee, loginOrRight: `${defaultRoles.join(', ')} as default roles` } as const;
-    return [{ what: defaultRolesStatement(user, defaultRoles), statements, gainedRight }, ...changes];
+    return [{ what: defaultRolesStatement(user, defaultRoles), statements, gainedRight }, ...propertyChanges];
   });
 }
 

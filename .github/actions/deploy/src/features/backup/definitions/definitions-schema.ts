@@ -4,7 +4,9 @@ import type { ClusterDefinitions } from './definitions.ts';
 
 type Fields = Readonly<Record<string, object>>;
 
-const [text, flag, none] = [{ type: 'string' }, { type: 'boolean' }, { type: 'null' }];
+const text = { type: 'string' };
+const flag = { type: 'boolean' };
+const none = { type: 'null' };
 const list = (items: object) => ({ type: 'array', items });
 const map = (values: object) => ({ type: 'object', additionalProperties: values });
 const either = (...anyOf: object[]) => ({ anyOf });
@@ -14,7 +16,9 @@ const record = (required: Fields, optional: Fields = {}) => ({
   properties: { ...required, ...optional },
 });
 
-const [names, properties, textOrNone] = [list(text), map(text), either(text, none)];
+const names = list(text);
+const properties = map(text);
+const textOrNone = either(text, none);
 const userName = { name: text, host: text, isDomain: flag };
 const user = record(userName);
 const table = { database: text, table: text };

@@ -46,24 +46,32 @@ export const unreadableDefinitionText = ({ what, why }: UnreadableDefinition): s
 export async function readDefinitions(sql: Session): Promise<ClusterDefinitions> {
   const untold: UnreadableDefinition[] = [];
   const attempt = createSqlErrorCollector(untold);
+
   const globals = await attempt({ what: 'global variables' }, null, () => readGlobalVariables(sql));
-  const changed = [...(globals ?? [])].filter(([, { isDefault }]) => !isDefault);
-  const variables = Object.fromEntries(changed.map(([name, { value }]) => [name, value]));
+  const changedGlobals = [...(globals ?? [])].filter(([, { isDefault }]) => !isDefault);
+  const variables = Object.fromEntries(changedGlobals.map(([name, { value }]) => [name, value]));
+
   const accounts = await attempt({ what: 'users, roles and grants' }, NO_ACCOUNTS, () => readAccounts(sql));
   const logins = await attempt({ what: 'properties of users' }, [], () => readLoginSettings(sql, accounts.users));
   // With this variable every session has all roles active, so default roles can neither be read, nor do they matter.
   const hasAllRoles = variables['activate_all_roles_on_login'] === 'true';
-  const habits = hasAllRoles ? logins.map(one => ({ ...one, defaultRoles: [] })) : logins;
-  const unknown = habits.flatMap(({ user, defaultRoles }) => (defaultRoles === null ? userIdentitySql(user) : []));
-  const why = `EXECUTE AS, which needs the privilege IMPERSONATE, did not show those of ${unknown.join(', ')}`;
-  if (unknown.length > 0) untold.push({ what: 'default roles', why });
+  const habits = hasAllRoles ? logins.map(login => ({ ...login, defaultRoles: [] })) : logins;
+
+  const unreadUsers = habits.flatMap(({ user, defaultRoles }) => (defaultRoles === null ? userIdentitySql(user) : []));
+  if (unreadUsers.length > 0) {
+    const why = `EXECUTE AS, which needs the privilege IMPERSONATE, did not show those of ${unreadUsers.join(', ')}`;
+    untold.push({ what: 'default roles', why });
+  }
+
   const groups = await attempt({ what: 'resource groups' }, [], () => readResourceGroups(sql));
   const blacklist = await attempt({ what: 'SQL blacklist' }, [], () => readSqlBlacklist(sql));
+
   const objects = await readObjects(sql, attempt);
   const quotas = (await readQuotas(sql)).filter(({ database }) => objects.databases.includes(database));
   const notKept = await listNameOnlyObjects(sql, objects.databases, attempt);
   const loads: RoutineLoad[] = [];
   for (const database of objects.databases) loads.push(...(await readRoutineLoads(sql, database, attempt)));
+
   return { accounts, habits, groups, variables, ...objects, loads, notKept, untold, quotas, blacklist };
 }
 
@@ -73,40 +81,51 @@ async function readObjects(
 ): Promise<Pick<ClusterDefinitions, 'databases' | 'tables' | 'views'>> {
   const databases: string[] = [];
   const tables: TableSettings[] = [];
-  const views = new Map<number, ViewDefinition>();
+  const viewsById = new Map<number, ViewDefinition>();
+
   for (const { id, name: database } of await listUserDatabases(sql)) {
     databases.push(database);
-    const about = (table: string): NamedDefinition => ({ what: `definition of ${database}.${table}`, database });
+    const definitionOf = (table: string): NamedDefinition => ({ what: `definition of ${database}.${table}`, database });
     const rows = await attempt({ what: `views of ${database}`, database }, [], () =>
       sql.query(showTablesStatement(id)),
     );
-    for (const one of parseDataTables(database, id, rows).filter(({ isMaterializedView }) => !isMaterializedView))
-      await attempt(about(one.table), 0, async () => tables.push(await readTableSettings(sql, one)));
-    for (const { TableId: at, TableName: table = '', Type: type = '' } of rows.filter(row => row['Type'] !== 'OLAP')) {
-      const text = await attempt(about(table), null, () => showCreateTable(sql, { database, table }));
-      if (text !== null) views.set(Number(at), viewWithoutSecrets({ database, table, type, text }));
+
+    const dataTables = parseDataTables(database, id, rows).filter(({ isMaterializedView }) => !isMaterializedView);
+    for (const dataTable of dataTables) {
+      const settings = await attempt(definitionOf(dataTable.table), null, () => readTableSettings(sql, dataTable));
+      if (settings !== null) tables.push(settings);
+    }
+
+    const viewRows = rows.filter(row => row['Type'] !== 'OLAP');
+    for (const { TableId: viewId, TableName: table = '', Type: type = '' } of viewRows) {
+      const text = await attempt(definitionOf(table), null, () => showCreateTable(sql, { database, table }));
+      if (text !== null) viewsById.set(Number(viewId), viewWithoutSecrets({ database, table, type, text }));
     }
   }
-  return { databases, tables, views: [...views].toSorted(([a], [b]) => a - b).map(([, view]) => view) };
+
+  const views = [...viewsById].toSorted(([a], [b]) => a - b).map(([, view]) => view);
+  return { databases, tables, views };
 }
 
 /** Returns the cluster-wide definitions and those of the wanted databases. */
 export function definitionsOfCluster(
-  all: ClusterDefinitions,
+  saved: ClusterDefinitions,
   isWanted: (database: string) => boolean,
 ): ClusterDefinitions {
-  const isIn = ({ database }: { readonly database?: string }): boolean => database === undefined || isWanted(database);
+  const isInScope = ({ database }: { readonly database?: string }): boolean =>
+    database === undefined || isWanted(database);
+
   return {
-    ...all,
-    accounts: { ...all.accounts, grants: all.accounts.grants.filter(({ on }) => isIn(on)) },
-    groups: all.groups.map(group => filterClassifiersByDatabase(group, isWanted)),
-    databases: all.databases.filter(isWanted),
-    tables: all.tables.filter(isIn),
-    views: all.views.filter(isIn),
-    loads: all.loads.filter(isIn),
-    notKept: all.notKept.filter(isIn),
-    untold: all.untold.filter(isIn),
-    quotas: all.quotas?.filter(isIn) ?? [],
+    ...saved,
+    accounts: { ...saved.accounts, grants: saved.accounts.grants.filter(({ on }) => isInScope(on)) },
+    groups: saved.groups.map(group => filterClassifiersByDatabase(group, isWanted)),
+    databases: saved.databases.filter(isWanted),
+    tables: saved.tables.filter(isInScope),
+    views: saved.views.filter(isInScope),
+    loads: saved.loads.filter(isInScope),
+    notKept: saved.notKept.filter(isInScope),
+    untold: saved.untold.filter(isInScope),
+    quotas: saved.quotas?.filter(isInScope) ?? [],
   };
 }
 
@@ -124,44 +143,52 @@ export const NO_DEFINITIONS: ClusterDefinitions = {
 };
 
 /** Returns the definitions of one database. Omits users and roles, which may have been dropped on purpose. */
-export function definitionsOfDatabase(all: ClusterDefinitions, name: string): ClusterDefinitions {
-  const own = definitionsOfCluster(all, database => database === name);
-  const groups = own.groups.flatMap(({ name: group, classifiers }) => {
-    const named = classifiers.filter(({ db }) => db !== undefined);
-    return named.length === 0 ? [] : { name: group, properties: {}, classifiers: named };
+export function definitionsOfDatabase(saved: ClusterDefinitions, name: string): ClusterDefinitions {
+  const inScope = definitionsOfCluster(saved, database => database === name);
+
+  const groups = inScope.groups.flatMap(({ name: group, classifiers }) => {
+    const classifiersOfDatabase = classifiers.filter(({ db }) => db !== undefined);
+    return classifiersOfDatabase.length === 0
+      ? []
+      : { name: group, properties: {}, classifiers: classifiersOfDatabase };
   });
-  const otherRights = all.accounts.otherRights.filter(text => text.split(/[ .]/).includes(name));
+  const grants = inScope.accounts.grants.filter(({ on }) => on.database === name);
+  const otherRights = saved.accounts.otherRights.filter(text => text.split(/[ .]/).includes(name));
+  const mayConcernDatabase = ({ database, what }: UnreadableDefinition): boolean =>
+    database === name || /grants|resource groups|tasks|pipes/.test(what);
+
   return {
-    ...own,
+    ...inScope,
     habits: [],
     variables: {},
     blacklist: [],
     groups,
-    untold: own.untold.filter(one => one.database === name || /grants|resource groups|tasks|pipes/.test(one.what)),
-    notKept: own.notKept.filter(({ database }) => database === name),
-    accounts: { ...NO_ACCOUNTS, otherRights, grants: own.accounts.grants.filter(({ on }) => on.database === name) },
+    untold: inScope.untold.filter(mayConcernDatabase),
+    notKept: inScope.notKept.filter(({ database }) => database === name),
+    accounts: { ...NO_ACCOUNTS, otherRights, grants },
   };
 }
 
 /**
  * Returns the grants, settings and routine loads that a backup has for one table.
- * @param among the tables and views that the table's database has now. If it has no others, the database may have been
- * dropped along with its grants on ALL TABLES, so those grants are included too
+ * @param existingTables the tables and views that the table's database has now. If it has no others, the database may
+ * have been dropped along with its grants on ALL TABLES, so those grants are included too
  */
 export function definitionsOfTable(
-  all: ClusterDefinitions,
+  saved: ClusterDefinitions,
   { database, table }: TableName,
-  among: readonly string[],
+  existingTables: readonly string[],
 ): ClusterDefinitions {
-  const { accounts, tables, loads, untold } = definitionsOfDatabase(all, database);
-  const isAlone = among.every(name => name === table);
-  const isOwn = (grant: Grant): boolean =>
-    isGrantOnTable(grant, database, table) || (isAlone && grant.on.kind === 'ALL TABLES');
+  const { accounts, tables, loads, untold } = definitionsOfDatabase(saved, database);
+  const isOnlyTable = existingTables.every(name => name === table);
+  const concernsTable = (grant: Grant): boolean =>
+    isGrantOnTable(grant, database, table) || (isOnlyTable && grant.on.kind === 'ALL TABLES');
+
   return {
     ...NO_DEFINITIONS,
     untold,
-    accounts: { ...NO_ACCOUNTS, grants: accounts.grants.filter(isOwn) },
-    tables: tables.filter(one => one.table === table),
-    loads: loads.filter(one => one.table === table),
+    accounts: { ...NO_ACCOUNTS, grants: accounts.grants.filter(concernsTable) },
+    tables: tables.filter(settings => settings.table === table),
+    loads: loads.filter(load => load.table === table),
   };
 }

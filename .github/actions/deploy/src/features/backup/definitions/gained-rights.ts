@@ -20,19 +20,30 @@ export function gainSentences(
   gains: readonly GainedRight[],
   when: keyof typeof OPENINGS,
 ): ReadonlyMap<GainedRight, string> {
+  const gainsOfEachGrantee = groupBy(gains, ({ verb, grantee }) => `${verb} ${grantee}`).values();
+  const granteesByGains = groupBy(gainsOfEachGrantee, ownGains => `${ownGains[0].verb}:${gainsText(ownGains)}`);
+
   const sentences = new Map<GainedRight, string>();
-  const byGrantee = groupBy(gains, ({ verb, grantee }) => `${verb} ${grantee}`).values();
-  for (const [things, alike] of groupBy(byGrantee, own => `${own[0].verb}:${thingsText(own)}`)) {
-    const names = alike.map(([{ grantee }]) => grantee).join(', ');
-    const sentence = `${OPENINGS[when][alike[0][0].verb]} ${names}${things.replace(/^create:|^give/, '')}.`;
-    for (const gain of alike.flat()) sentences.set(gain, sentence);
+  for (const [key, gainsOfAlikeGrantees] of granteesByGains) {
+    const opening = OPENINGS[when][gainsOfAlikeGrantees[0][0].verb];
+    const grantees = gainsOfAlikeGrantees.map(([{ grantee }]) => grantee).join(', ');
+    // Rights follow a colon, and a login does not.
+    const ending = key.replace(/^create:|^give/, '');
+
+    const sentence = `${opening} ${grantees}${ending}.`;
+    for (const gain of gainsOfAlikeGrantees.flat()) sentences.set(gain, sentence);
   }
   return sentences;
 }
 
 /** Lists what one grantee gains, with all privileges on one object together. */
-const thingsText = (gains: readonly GainedRight[]): string =>
-  [...groupBy(gains.map(({ loginOrRight }) => loginOrRight).toSorted(), what => what.replace(/^[A-Z_ ]+?(?= ON )/, ''))]
-    .map(([object, all]) => ` ${all.map(what => what.slice(0, what.length - object.length)).join(', ')}${object}`)
-    .join(';')
-    .trimEnd();
+function gainsText(gains: readonly GainedRight[]): string {
+  const rights = gains.map(({ loginOrRight }) => loginOrRight).toSorted();
+  const rightsByObject = groupBy(rights, right => right.replace(/^[A-Z_ ]+?(?= ON )/, ''));
+
+  const clauses = [...rightsByObject].map(([object, rightsOnObject]) => {
+    const privileges = rightsOnObject.map(right => right.slice(0, right.length - object.length));
+    return ` ${privileges.join(', ')}${object}`;
+  });
+  return clauses.join(';').trimEnd();
+}

@@ -49,46 +49,54 @@ export function parseUserName(text: string): UserName | null {
 export const userIdentitySql = ({ name, host, isDomain }: UserName): string =>
   `${sqlLiteral(name)}@${isDomain ? `[${sqlLiteral(host)}]` : sqlLiteral(host)}`;
 
-export const granteeSql = (to: Grantee): string =>
-  'role' in to ? `ROLE ${sqlName(to.role)}` : `USER ${userIdentitySql(to.user)}`;
+export const granteeSql = (grantee: Grantee): string =>
+  'role' in grantee ? `ROLE ${sqlName(grantee.role)}` : `USER ${userIdentitySql(grantee.user)}`;
 
 /**
  * Parses the rows of SHOW GRANTS, although StarRocks does not quote object names there. The view sys.grants_to_users
  * cannot be used instead, because it expands a grant on ALL TABLES into the tables that exist today.
  */
-export function parseGrantRows(rows: readonly SqlRow[], to: Grantee): ParsedGrants {
-  const rights = { roles: [] as string[], grants: [] as Grant[], unparsedGrants: [] as string[] };
+export function parseGrantRows(rows: readonly SqlRow[], grantee: Grantee): ParsedGrants {
+  const parsed = { roles: [] as string[], grants: [] as Grant[], unparsedGrants: [] as string[] };
+
   for (const { Grants: text = '', Catalog: catalog = '' } of rows) {
-    const roles = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
+    const roleList = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
     // Keep a grant on an external catalog only as text. SHOW GRANTS omits the catalog from the statement, so sending it
     // would grant rights on StarRocks' internal tables.
     const isExternal = !/^(NULL|default(_catalog)?)?$/.test(catalog);
-    const grants = isExternal ? null : readGrants(text, to);
-    if (roles !== undefined) rights.roles.push(...roles.split("', '"));
-    else if (grants !== null) rights.grants.push(...grants);
-    else rights.unparsedGrants.push(isExternal ? `${text}, in the catalog ${catalog}` : text);
+    const grants = isExternal ? null : parseGrants(text, grantee);
+
+    if (roleList !== undefined) parsed.roles.push(...roleList.split("', '"));
+    else if (grants !== null) parsed.grants.push(...grants);
+    else parsed.unparsedGrants.push(isExternal ? `${text}, in the catalog ${catalog}` : text);
   }
-  return rights;
+
+  return parsed;
 }
 
 const GRANT = /^GRANT ([A-Z_ ,]+?) ON (.+) TO (?:ROLE|USER) \S+( WITH GRANT OPTION)?$/s;
 
-function readGrants(text: string, to: Grantee): Grant[] | null {
-  const [, list = '', object = '', option] = GRANT.exec(text) ?? [];
-  const privileges = list.split(', ');
-  const on = object === 'ALL DATABASES' ? databasesOrPipes(privileges) : readTarget(object);
-  const grants = on && privileges.map(privilege => ({ privilege, on, to, mayPassOn: option !== undefined }));
-  return grants?.every(isUnambiguous) ? grants : null;
+function parseGrants(text: string, grantee: Grantee): Grant[] | null {
+  const [, privilegeList = '', object = '', grantOption] = GRANT.exec(text) ?? [];
+  const privileges = privilegeList.split(', ');
+  const target = object === 'ALL DATABASES' ? databasesOrPipes(privileges) : parseTarget(object);
+  if (target === null) return null;
+
+  const mayPassOn = grantOption !== undefined;
+  const grants = privileges.map(privilege => ({ privilege, on: target, to: grantee, mayPassOn }));
+  return grants.every(isUnambiguous) ? grants : null;
 }
 
 /**
  * Whether the statement of a grant means this one right. Its privilege, kind and argument types cannot be quoted. The name
  * `*` means every object even when quoted, and StarRocks drops a backquote from a name.
  */
-export const isUnambiguous = ({ privilege, on: { kind, database = '', name = '', takes = '' } }: Grant): boolean =>
-  [privilege, kind].every(words => /^(?!.*\b(ON|TO)\b)[A-Z][A-Z_ ]*$/.test(words)) &&
-  /^([\w ,<>]|\([\d, ]+\))*$/.test(takes) &&
-  ![database, name].some(part => /^\*$|`/.test(part));
+export function isUnambiguous({ privilege, on: { kind, database = '', name = '', takes = '' } }: Grant): boolean {
+  const hasPlainKeywords = [privilege, kind].every(words => /^(?!.*\b(ON|TO)\b)[A-Z][A-Z_ ]*$/.test(words));
+  const hasPlainArgumentTypes = /^([\w ,<>]|\([\d, ]+\))*$/.test(takes);
+  const hasMisleadingName = [database, name].some(part => /^\*$|`/.test(part));
+  return hasPlainKeywords && hasPlainArgumentTypes && !hasMisleadingName;
+}
 
 /**
  * Decides whether a grant on ALL DATABASES is really on databases or on pipes, because SHOW GRANTS prints these words
@@ -96,14 +104,14 @@ export const isUnambiguous = ({ privilege, on: { kind, database = '', name = '',
  */
 function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
   if (privileges.includes('USAGE')) return { kind: 'ALL PIPES' };
-  return privileges.some(one => /^CREATE /.test(one)) ? { kind: 'ALL DATABASES' } : null;
+  return privileges.some(privilege => /^CREATE /.test(privilege)) ? { kind: 'ALL DATABASES' } : null;
 }
 
 const IN_DATABASES = 'ALL (?:TABLES|VIEWS|MATERIALIZED VIEWS|FUNCTIONS|PIPES)';
 
 /**
  * Patterns for the object of a grant as SHOW GRANTS prints it (toString in StarRocks' *PEntryObject.java). The name of
- * a database has no dot and no blank.
+ * a database has no dot and no space.
  */
 const TARGETS = [
   '(?<kind>SYSTEM|ALL (?:CATALOGS|USERS|RESOURCES|RESOURCE GROUPS|GLOBAL FUNCTIONS|STORAGE VOLUMES|WAREHOUSES))',
@@ -116,19 +124,26 @@ const TARGETS = [
   '(?<kind>CATALOG|RESOURCE GROUP|RESOURCE|STORAGE VOLUME|WAREHOUSE) (?<name>.+)',
 ].map(form => new RegExp(`^${form}$`, 's'));
 
-function readTarget(text: string): GrantTarget | null {
+function parseTarget(text: string): GrantTarget | null {
   const user = text.startsWith('USER ') ? parseUserName(text.slice('USER '.length)) : null;
   if (user !== null) return { kind: 'USER', user };
+
   const { kind, ...names } = TARGETS.map(form => form.exec(text)?.groups).find(Boolean) ?? {};
   return kind === undefined ? null : { kind, ...names };
 }
 
 function targetText({ kind, database, name, takes, user }: GrantTarget): string {
   if (user !== undefined) return `${kind} ${userIdentitySql(user)}`;
-  if (new RegExp(IN_DATABASES).test(kind))
-    return `${kind} IN ${database === undefined ? 'ALL DATABASES' : `DATABASE ${sqlName(database)}`}`;
+  if (new RegExp(IN_DATABASES).test(kind)) {
+    const place = database === undefined ? 'ALL DATABASES' : `DATABASE ${sqlName(database)}`;
+    return `${kind} IN ${place}`;
+  }
+
   const names = [database, name].filter(part => part !== undefined);
-  return names.length === 0 ? kind : `${kind} ${sqlName(...names)}${takes === undefined ? '' : `(${takes})`}`;
+  if (names.length === 0) return kind;
+
+  const argumentTypes = takes === undefined ? '' : `(${takes})`;
+  return `${kind} ${sqlName(...names)}${argumentTypes}`;
 }
 
 /** Returns the right without its grantee, for a sentence. */

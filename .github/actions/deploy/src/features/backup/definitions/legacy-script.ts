@@ -11,21 +11,25 @@ import type { ViewDefinition } from './views.ts';
  * StarRocks displayed, with names unquoted. Accounts count only before the first view, whose text anybody may write.
  */
 export function parseLegacyScript(script: string): ClusterDefinitions {
-  const at = `${script}\n-- views of `.indexOf('\n-- views of ');
-  const lines = script.slice(0, at).split(/;?\n/);
-  const known = /^(--|$|CREATE (ROLE|USER|RESOURCE GROUP) IF NOT EXISTS |GRANT |SET DEFAULT ROLE ALL TO )/;
-  const { unparsedStatements, ...objects } = parseObjects(script.slice(at));
-  const groups = captures(lines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/).map(parseGroup);
-  const refused = captures(script.split('\n'), /^-- (.+): StarRocks did not tell them$/);
+  const viewsStart = `${script}\n-- views of `.indexOf('\n-- views of ');
+  const accountLines = script.slice(0, viewsStart).split(/;?\n/);
+  const { unparsedStatements, ...objects } = parseObjects(script.slice(viewsStart));
+  const groupStatements = captures(accountLines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/);
+  const groups = groupStatements.map(parseGroup);
+
+  const refusals = captures(script.split('\n'), /^-- (.+): StarRocks did not tell them$/);
+  const knownLine = /^(--|$|CREATE (ROLE|USER|RESOURCE GROUP) IF NOT EXISTS |GRANT |SET DEFAULT ROLE ALL TO )/;
+  const brokenTexts = [...accountLines.filter(line => !knownLine.test(line)), ...unparsedStatements];
   const untold = [
-    ...refused.map(([what = '']) => ({ what, why: 'StarRocks did not tell them' })),
+    ...refusals.map(([what = '']) => ({ what, why: 'StarRocks did not tell them' })),
     // Name only the first words, because the rest may hold a secret.
-    ...[...lines.filter(line => !known.test(line)), ...unparsedStatements].map(text => ({
+    ...brokenTexts.map(text => ({
       what: `readable form of the text at "${/^[\w `.]{0,60}/.exec(text)?.[0].trim()}"`,
       why: 'a name or a value in it has broken the script, so it was not run',
     })),
   ];
-  return { ...NO_DEFINITIONS, ...parseAccounts(lines), ...objects, groups, untold };
+
+  return { ...NO_DEFINITIONS, ...parseAccounts(accountLines), ...objects, groups, untold };
 }
 
 const captures = (texts: readonly string[], form: RegExp): string[][] =>
@@ -35,25 +39,33 @@ const literalsIn = (text: string): string[] =>
   [...text.matchAll(/'((?:[^'\\]|\\.)*)'/g)].map(([, value = '']) => value.replace(/\\(.)/g, '$1'));
 
 function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'accounts' | 'habits'> {
-  const given = captures(lines, /^(GRANT .* TO (?:ROLE '?(\w+)'?|(?:USER )?(\S+))(?: WITH GRANT OPTION)?|GRANT .*)$/);
-  const rights = given.map(([text = '', role, identity = '']) => {
+  const grantLines = captures(
+    lines,
+    /^(GRANT .* TO (?:ROLE '?(\w+)'?|(?:USER )?(\S+))(?: WITH GRANT OPTION)?|GRANT .*)$/,
+  );
+  const rights = grantLines.map(([text = '', role, identity = '']) => {
     const user = parseUserName(identity);
-    const to: Grantee | null = role !== undefined ? { role } : user && { user };
+    const grantee: Grantee | null = role !== undefined ? { role } : user && { user };
     const parsed =
-      to === null ? { roles: [], grants: [], unparsedGrants: [text] } : parseGrantRows([{ Grants: text }], to);
-    return { ...parsed, to: role ?? identity };
+      grantee === null
+        ? { roles: [], grants: [], unparsedGrants: [text] }
+        : parseGrantRows([{ Grants: text }], grantee);
+    return { ...parsed, granteeName: role ?? identity };
   });
-  const rolesOf = (name: string): string[] => rights.flatMap(({ to, roles }) => (to === name ? roles : []));
-  const created = captures(lines, /^CREATE USER IF NOT EXISTS (\S+)(?: IDENTIFIED WITH (\w+)(?: AS (.+))?)?$/);
-  const users = created.flatMap(([identity = '', plugin, secret = '']): SqlUser[] => {
-    const [user, [as = null]] = [parseUserName(identity), literalsIn(secret)];
-    const login = plugin === undefined ? 'open' : as === LOCKED_PASSWORD_HASH ? 'password' : { plugin, as };
-    return user === null || identity === "'root'@'%'" ? [] : [{ ...user, login, roles: rolesOf(identity) }];
+  const rolesOf = (name: string): string[] =>
+    rights.flatMap(({ granteeName, roles }) => (granteeName === name ? roles : []));
+
+  const userLines = captures(lines, /^CREATE USER IF NOT EXISTS (\S+)(?: IDENTIFIED WITH (\w+)(?: AS (.+))?)?$/);
+  const users = userLines.flatMap(([identity = '', plugin, secret = '']): SqlUser[] => {
+    const user = parseUserName(identity);
+    if (user === null || identity === "'root'@'%'") return [];
+    return [{ ...user, login: parseLogin(plugin, secret), roles: rolesOf(identity) }];
   });
-  const roles = [...captures(lines, /^CREATE ROLE IF NOT EXISTS `(\w+)`$/).flat(), 'public'];
+
+  const roleNames = [...captures(lines, /^CREATE ROLE IF NOT EXISTS `(\w+)`$/).flat(), 'public'];
   return {
     accounts: {
-      roles: roles.map(name => ({ name, comment: '', roles: rolesOf(name) })),
+      roles: roleNames.map(name => ({ name, comment: '', roles: rolesOf(name) })),
       users,
       grants: rights.flatMap(({ grants }) => grants),
       otherRights: [
@@ -67,13 +79,21 @@ function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'acco
   };
 }
 
-function parseGroup([name = '', rules = '', settings = '']: readonly string[]): ResourceGroup {
-  const classifiers = rules.split(/\), \((?=\w)/).map(text => {
-    const pairs = captures(text.split(/, (?=\w+(?:='| in \())/), /^(\w+)(.*)/);
-    return Object.fromEntries(pairs.map(([key, values = '']) => [key, literalsIn(values).join().split(',')]));
+function parseLogin(plugin: string | undefined, secret: string): SqlUser['login'] {
+  if (plugin === undefined) return 'open';
+
+  const [as = null] = literalsIn(secret);
+  return as === LOCKED_PASSWORD_HASH ? 'password' : { plugin, as };
+}
+
+function parseGroup([name = '', classifierList = '', propertyList = '']: readonly string[]): ResourceGroup {
+  const classifiers = classifierList.split(/\), \((?=\w)/).map(text => {
+    const rules = captures(text.split(/, (?=\w+(?:='| in \())/), /^(\w+)(.*)/);
+    return Object.fromEntries(rules.map(([key, values = '']) => [key, literalsIn(values).join().split(',')]));
   });
-  const pairs = settings.split(/(?<='), (?=')/).map(literalsIn);
-  return { name, classifiers, properties: propertiesOf(Object.fromEntries(pairs)) };
+
+  const properties = propertyList.split(/(?<='), (?=')/).map(literalsIn);
+  return { name, classifiers, properties: propertiesOf(Object.fromEntries(properties)) };
 }
 
 function parseObjects(
@@ -81,19 +101,29 @@ function parseObjects(
 ): Pick<ClusterDefinitions, 'databases' | 'views' | 'loads'> & { unparsedStatements: string[] } {
   // The script has an empty line after each of these statements. Any other semicolon has come out of a name.
   const ends = sqlTokens(script).filter(({ text, index }) => text === ';' && /^;\n(\n|$)/.test(script.slice(index)));
-  const [databases, views, loads, strange]: [string[], ViewDefinition[], RoutineLoad[], string[]] = [[], [], [], []];
-  for (const [at, start] of [0, ...ends.map(({ index }) => index + 1)].entries()) {
-    const text = script.slice(start, ends[at]?.index).replace(/^(--.*|\s)+/, '');
+  const starts = [0, ...ends.map(({ index }) => index + 1)];
+
+  const databases: string[] = [];
+  const views: ViewDefinition[] = [];
+  const loads: RoutineLoad[] = [];
+  const unparsedStatements: string[] = [];
+
+  for (const [position, start] of starts.entries()) {
+    const text = script.slice(start, ends[position]?.index).replace(/^(--.*|\s)+/, '');
     const database = databases.at(-1) ?? '';
-    const [, used] = /^USE `([^`]+)`$/.exec(text) ?? [];
-    const [, kind, view = ''] = /^CREATE (VIEW|MATERIALIZED VIEW|EXTERNAL TABLE) `([^`]+)`/.exec(text) ?? [];
-    const [, name, table = ''] = /^CREATE ROUTINE LOAD [^.\s]+\.(\S+) on ([^,\n]*)/.exec(text) ?? [];
-    if (used !== undefined) databases.push(used);
-    else if (kind !== undefined) views.push({ database, table: view, type: kind.replace(' ', '_'), text });
-    else if (name !== undefined) loads.push({ database, table, name, state: '', progress: {}, job: null });
-    else if (!/^(CREATE DATABASE IF NOT EXISTS `[^`]+`)?$/.test(text)) strange.push(text);
+    const [, usedDatabase] = /^USE `([^`]+)`$/.exec(text) ?? [];
+    const [, viewKind, view = ''] = /^CREATE (VIEW|MATERIALIZED VIEW|EXTERNAL TABLE) `([^`]+)`/.exec(text) ?? [];
+    const [, loadName, table = ''] = /^CREATE ROUTINE LOAD [^.\s]+\.(\S+) on ([^,\n]*)/.exec(text) ?? [];
+
+    if (usedDatabase !== undefined) databases.push(usedDatabase);
+    else if (viewKind !== undefined) views.push({ database, table: view, type: viewKind.replace(' ', '_'), text });
+    else if (loadName !== undefined)
+      loads.push({ database, table, name: loadName, state: '', progress: {}, job: null });
+    else if (!/^(CREATE DATABASE IF NOT EXISTS `[^`]+`)?$/.test(text)) unparsedStatements.push(text);
+
     // A stray quote has swallowed the statements that follow.
-    strange.push(...text.split(/;\n\n(?:--.*\n\n)*(?=CREATE )/).slice(1));
+    unparsedStatements.push(...text.split(/;\n\n(?:--.*\n\n)*(?=CREATE )/).slice(1));
   }
-  return { databases, views, loads, unparsedStatements: strange };
+
+  return { databases, views, loads, unparsedStatements };
 }

@@ -15,37 +15,47 @@ const UNLIMITED = 2 ** 63;
 
 /** Returns the quotas that are set. StarRocks shows a size with three decimals, such as `50.000 GB`. */
 export async function readQuotas(sql: Queryable): Promise<Quota[]> {
-  return (await sql.query(SHOW_PROC_DBS)).flatMap(
-    ({ DbName: database = '', Quota: size = '', ReplicaQuota: count }) => {
-      const [number, unit = ''] = size.replace(',', '.').split(' ');
-      const bytes = Math.round(Number(number) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB'].indexOf(unit));
-      const quotas: Quota[] = [];
-      if (unit !== '' && bytes < UNLIMITED) quotas.push({ database, kind: 'DATA', limit: `${BigInt(bytes)}B` });
-      if (Number(count) < UNLIMITED) quotas.push({ database, kind: 'REPLICA', limit: `${count}` });
-      return quotas;
-    },
-  );
+  const rows = await sql.query(SHOW_PROC_DBS);
+
+  return rows.flatMap(({ DbName: database = '', Quota: size = '', ReplicaQuota: replicas }) => {
+    const [amount, unit = ''] = size.replace(',', '.').split(' ');
+    const bytes = Math.round(Number(amount) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB'].indexOf(unit));
+
+    const quotas: Quota[] = [];
+    if (unit !== '' && bytes < UNLIMITED) quotas.push({ database, kind: 'DATA', limit: `${BigInt(bytes)}B` });
+    if (Number(replicas) < UNLIMITED) quotas.push({ database, kind: 'REPLICA', limit: `${replicas}` });
+    return quotas;
+  });
 }
 
 const quotaStatement = ({ database, kind, limit }: Quota): string =>
   `ALTER DATABASE ${sqlName(database)} SET ${kind} QUOTA ${limit}`;
 
 export async function quotaChanges(wanted: readonly Quota[], sql: Queryable): Promise<SqlChange[]> {
-  const present = wanted.length === 0 ? [] : (await readQuotas(sql)).map(quotaStatement);
-  return wanted.map(quota => ({
-    what: `the ${quota.kind.toLowerCase()} quota of ${quota.database}`,
-    statements: [quotaStatement(quota)].filter(statement => !present.includes(statement)),
-  }));
+  if (wanted.length === 0) return [];
+
+  const presentStatements = (await readQuotas(sql)).map(quotaStatement);
+  return wanted.map(quota => {
+    const statement = quotaStatement(quota);
+    return {
+      what: `the ${quota.kind.toLowerCase()} quota of ${quota.database}`,
+      statements: presentStatements.includes(statement) ? [] : [statement],
+    };
+  });
 }
 
 /** Returns the regular expressions of the SQL blacklist. */
-export const readSqlBlacklist = async (sql: Queryable): Promise<string[]> =>
-  (await sql.query('SHOW SQLBLACKLIST')).map(row => row['Forbidden SQL'] ?? '');
+export async function readSqlBlacklist(sql: Queryable): Promise<string[]> {
+  const rows = await sql.query('SHOW SQLBLACKLIST');
+  return rows.map(row => row['Forbidden SQL'] ?? '');
+}
 
 export async function sqlBlacklistChanges(wanted: readonly string[], sql: Queryable): Promise<SqlChange[]> {
-  const present = wanted.length === 0 ? [] : await readSqlBlacklist(sql);
+  if (wanted.length === 0) return [];
+
+  const presentPatterns = await readSqlBlacklist(sql);
   return wanted.map(pattern => ({
     what: `the pattern ${pattern} of the SQL blacklist`,
-    statements: present.includes(pattern) ? [] : [`ADD SQLBLACKLIST ${sqlLiteral(pattern)}`],
+    statements: presentPatterns.includes(pattern) ? [] : [`ADD SQLBLACKLIST ${sqlLiteral(pattern)}`],
   }));
 }

@@ -6,15 +6,15 @@ import { type Attempt, isSqlRefusal, type NamedDefinition, type Queryable } from
 type Listing = readonly [kinds: string, statement: string, nameOf: (row: SqlRow) => string | false];
 
 /** The objects that a backup records only by name: StarRocks hides their secrets, or would start them at once. */
-const OF_CLUSTER: readonly Listing[] = [
+const CLUSTER_LISTINGS: readonly Listing[] = [
   ['external catalogs', 'SHOW CATALOGS', ({ Catalog, Type }) => Type !== 'Internal' && `external catalog ${Catalog}`],
   ['global functions', 'SHOW GLOBAL FUNCTIONS', row => `global function ${Object.values(row)[0]}`],
   [
     'scheduled tasks',
     'SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema.tasks',
     // A materialized view creates its own task.
-    ({ TASK_NAME: name = '', SCHEDULE: at = '' }) =>
-      /^PERIODICAL/.test(at) && !/^mv-\d+$/.test(name) && `task ${name} (${at})`,
+    ({ TASK_NAME: name = '', SCHEDULE: schedule = '' }) =>
+      /^PERIODICAL/.test(schedule) && !/^mv-\d+$/.test(name) && `task ${name} (${schedule})`,
   ],
   [
     'pipes',
@@ -30,14 +30,18 @@ const OF_CLUSTER: readonly Listing[] = [
   ['plugins', 'SHOW PLUGINS', ({ Name, Sources }) => Sources !== 'Builtin' && `plugin ${Name}`],
   ['brokers', 'SHOW BROKER', ({ Name }) => `broker ${Name}`],
   // StarRocks creates the job for all databases by itself.
-  ['analyze jobs', 'SHOW ANALYZE JOB', ({ Database: of, Table }) => of !== 'ALL' && `analyze job of ${of}.${Table}`],
+  [
+    'analyze jobs',
+    'SHOW ANALYZE JOB',
+    ({ Database, Table }) => Database !== 'ALL' && `analyze job of ${Database}.${Table}`,
+  ],
   ['plan baselines', 'SHOW BASELINE', ({ bindSQLHash, source }) => source === 'USER' && `plan baseline ${bindSQLHash}`],
   ['data cache rules', 'SHOW DATACACHE RULES', ({ Database, Table }) => `data cache rule of ${Database}.${Table}`],
   ['blacklisted digests', 'SHOW SQL DIGEST BLACKLIST', ({ Digests }) => `blacklisted SQL digest ${Digests}`],
 ];
 
 /** StarRocks restores functions only from 3.4 on, and only with the snapshot of a whole database. */
-const ofDatabase = (name: string): Listing[] => [
+const databaseListings = (name: string): Listing[] => [
   [
     `the functions of ${name}`,
     `SHOW FUNCTIONS FROM ${sqlName(name)}`,
@@ -52,20 +56,31 @@ export async function listNameOnlyObjects(
   databases: readonly string[],
   attempt: Attempt,
 ): Promise<NamedDefinition[]> {
-  const found: NamedDefinition[] = [];
-  for (const owner of [undefined, ...databases]) {
-    for (const [kinds, statement, nameOf] of owner === undefined ? OF_CLUSTER : ofDatabase(owner)) {
-      const list = () => sql.query(statement).catch(noneIfReleaseLacksStatement);
-      for (const row of await attempt(subject(`list of ${kinds}`, owner), [], list)) {
-        const [name, database] = [nameOf(row), owner ?? row['DATABASE'] ?? row['DATABASE_NAME']];
-        if (name !== false && found.at(-1)?.what !== `the ${name}`) found.push(subject(`the ${name}`, database));
+  const objects: NamedDefinition[] = [];
+
+  for (const listedDatabase of [undefined, ...databases]) {
+    const listings = listedDatabase === undefined ? CLUSTER_LISTINGS : databaseListings(listedDatabase);
+    for (const [kinds, statement, nameOf] of listings) {
+      const readRows = () => sql.query(statement).catch(noneIfReleaseLacksStatement);
+      const rows = await attempt(namedDefinition(`list of ${kinds}`, listedDatabase), [], readRows);
+
+      for (const row of rows) {
+        const name = nameOf(row);
+        if (name === false) continue;
+
+        const what = `the ${name}`;
+        const database = listedDatabase ?? row['DATABASE'] ?? row['DATABASE_NAME'];
+        const repeatsLastRow = objects.at(-1)?.what === what;
+        if (!repeatsLastRow) objects.push(namedDefinition(what, database));
       }
     }
   }
-  return found;
+
+  return objects;
 }
 
-const subject = (what: string, database = ''): NamedDefinition => (database === '' ? { what } : { what, database });
+const namedDefinition = (what: string, database = ''): NamedDefinition =>
+  database === '' ? { what } : { what, database };
 
 /** A release whose grammar lacks the statement has no such objects. */
 function noneIfReleaseLacksStatement(error: unknown): SqlRow[] {

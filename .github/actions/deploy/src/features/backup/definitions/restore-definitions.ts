@@ -40,40 +40,48 @@ export interface SavedDefinitions {
  */
 export function parseSavedDefinitions(format: 1 | 2, text: string | null): SavedDefinitions {
   if (format === 1 && text !== null) return { definitions: NO_DEFINITIONS, fromLegacyScript: parseLegacyScript(text) };
-  const found = parseJson(text ?? '');
-  if (isClusterDefinitions(found)) {
+
+  const parsed = parseJson(text ?? '');
+  if (isClusterDefinitions(parsed)) {
     // Release 0.4.0 wrote the statement of a task after its schedule, with the secrets in it.
-    const notKept = found.notKept.map(one => ({ ...one, what: one.what.replace(/(\(PERIODICAL.*?): .*/s, '$1)') }));
-    return { definitions: { ...found, notKept }, fromLegacyScript: null };
+    const notKept = parsed.notKept.map(object => ({
+      ...object,
+      what: object.what.replace(/(\(PERIODICAL.*?): .*/s, '$1)'),
+    }));
+    return { definitions: { ...parsed, notKept }, fromLegacyScript: null };
   }
+
   const lost = { what: 'users, grants, views or settings', why: 'the bucket does not have them as they were written' };
   return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, fromLegacyScript: null };
 }
 
 /** Gives each routine load the offsets that the backup has read around the snapshot of its database. */
 export function withSnapshotOffsets(saved: SavedDefinitions, { databases }: BackupManifest): SavedDefinitions {
-  const loads = saved.definitions.loads.map(load => ({
-    ...load,
-    bounds: new Map(Object.entries(databases[load.database]?.offsets ?? {})).get(load.name),
-  }));
+  const loads = saved.definitions.loads.map(load => {
+    const boundsByJob = new Map(Object.entries(databases[load.database]?.offsets ?? {}));
+    return { ...load, bounds: boundsByJob.get(load.name) };
+  });
   return { ...saved, definitions: { ...saved.definitions, loads } };
 }
 
 /** Returns the databases that had tables when the backup was made, but whose data is not in the backup. */
-export const databasesWithoutSnapshot = ({ databases }: BackupManifest, { definitions }: SavedDefinitions): string[] =>
-  [...new Set(definitions.tables.map(({ database }) => database))].filter(name => !Object.hasOwn(databases, name));
+export function databasesWithoutSnapshot({ databases }: BackupManifest, { definitions }: SavedDefinitions): string[] {
+  const databasesWithTables = new Set(definitions.tables.map(({ database }) => database));
+  return [...databasesWithTables].filter(name => !Object.hasOwn(databases, name));
+}
 
 /** Returns the saved settings of the tables that a plan restores, with the names that the restored tables get. */
-export const restoredTableSettings = (
+export function restoredTableSettings(
   { definitions }: SavedDefinitions,
   { sourceDatabase, targetDatabase, tables }: RestorePlan,
-): TableSettings[] => {
-  const names = new Map(tables.map(table => [table.nameInBackup, table.restoredName]));
-  return definitions.tables.flatMap(one => {
-    const table = one.database === sourceDatabase ? names.get(one.table) : undefined;
-    return table === undefined ? [] : { ...one, database: targetDatabase, table };
+): TableSettings[] {
+  const restoredNames = new Map(tables.map(table => [table.nameInBackup, table.restoredName]));
+
+  return definitions.tables.flatMap(settings => {
+    const table = settings.database === sourceDatabase ? restoredNames.get(settings.table) : undefined;
+    return table === undefined ? [] : { ...settings, database: targetDatabase, table };
   });
-};
+}
 
 /** The data whose definitions are to be restored. */
 export interface DefinitionsTarget {
@@ -96,7 +104,9 @@ export async function describeRightsToRestore(
   target: DefinitionsTarget,
 ): Promise<string[]> {
   if (saved.fromLegacyScript !== null && target.scope.kind !== 'all') return [];
-  return describeGains(await definitionsToRestore(sql, saved, target), { ...target, sql });
+
+  const wanted = await definitionsToRestore(sql, saved, target);
+  return describeGains(wanted, { ...target, sql });
 }
 
 /**
@@ -107,17 +117,20 @@ export async function restoreDefinitions(
   sql: Session,
   saved: SavedDefinitions,
   target: DefinitionsTarget,
-  doing: (what: string) => void,
+  reportActivity: (activity: string) => void,
 ): Promise<ItemResult[]> {
   const wanted = await definitionsToRestore(sql, saved, target);
-  const into = { ...target, sql, backendCount: Math.max(1, target.backendCount) };
-  if (saved.fromLegacyScript === null) return applyDefinitions(wanted, into, doing);
+  const cluster = { ...target, sql, backendCount: Math.max(1, target.backendCount) };
+  if (saved.fromLegacyScript === null) return applyDefinitions(wanted, cluster, reportActivity);
+
   const name = BACKUP_FILE_NAMES.definitions;
-  const limits: ItemResult = { item: 'definition', kind: 'present', name, message: NOT_IN_FORMAT_1 };
-  if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limits];
-  const results = await applyDefinitions(wanted, into, doing);
-  const guessed = results.filter(one => /^SET DEFAULT ROLE /.test(one.name) && one.kind === 'verified');
-  return [...results, ...(guessed.length === 0 ? [] : [openResult('differs', 'the default roles', ALL_ROLES)]), limits];
+  const limitsOfFormat1: ItemResult = { item: 'definition', kind: 'present', name, message: NOT_IN_FORMAT_1 };
+  if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limitsOfFormat1];
+
+  const results = await applyDefinitions(wanted, cluster, reportActivity);
+  const hasGuessedRoles = results.some(result => /^SET DEFAULT ROLE /.test(result.name) && result.kind === 'verified');
+  const roleResults = hasGuessedRoles ? [openResult('differs', 'the default roles', ALL_ROLES)] : [];
+  return [...results, ...roleResults, limitsOfFormat1];
 }
 
 const NOT_IN_FORMAT_1 =
@@ -127,29 +140,35 @@ const ALL_ROLES =
   'This backup does not know default roles, so all roles of a user are in force at each login. SET DEFAULT ROLE chooses fewer.';
 
 /** Names the definitions of a database or table in a backup of format 1, which come back only with `all`. */
-const onlyInScript = ({ accounts, views, loads }: ClusterDefinitions, scope: RestoreScope): ItemResult[] =>
-  [
+function onlyInScript({ accounts, views, loads }: ClusterDefinitions, scope: RestoreScope): ItemResult[] {
+  const names = [
     ...accounts.grants.map(grantStatement),
     ...views.filter(({ type }) => type !== 'VIEW').map(viewLabel),
     ...loads.map(({ database, name }) => `the routine load ${database}.${name}`),
-  ].map(name => {
-    const reason = `This backup has it only in ${BACKUP_FILE_NAMES.definitions}`;
-    return openResult('left-out', name, `${reason}, so it did not come back with ${restoreScopeName(scope)}: ${name}.`);
-  });
+  ];
+
+  const reason = `This backup has it only in ${BACKUP_FILE_NAMES.definitions}`;
+  return names.map(name =>
+    openResult('left-out', name, `${reason}, so it did not come back with ${restoreScopeName(scope)}: ${name}.`),
+  );
+}
 
 async function definitionsToRestore(
   sql: Session,
   saved: SavedDefinitions,
   { scope, plans, failedDatabases }: DefinitionsTarget,
 ): Promise<ClusterDefinitions> {
-  const all = saved.fromLegacyScript ?? saved.definitions;
+  const definitions = saved.fromLegacyScript ?? saved.definitions;
   if (scope.kind === 'all')
-    return definitionsOfCluster(all, name => scopeHasDatabase(scope, name) && !failedDatabases.includes(name));
+    return definitionsOfCluster(definitions, name => scopeHasDatabase(scope, name) && !failedDatabases.includes(name));
   if (failedDatabases.includes(scope.database)) return NO_DEFINITIONS;
+
   // Data that is restored as a copy under another name gets only its table settings, and no grants or views.
   if (plans.some(restoresUnderDifferentName))
     return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(saved, plan)) };
-  if (scope.kind === 'database') return definitionsOfDatabase(all, scope.database);
-  const present = await readExistingTables(sql, scope.database);
-  return definitionsOfTable(all, scope, [...(present.get(scope.database)?.keys() ?? [])]);
+  if (scope.kind === 'database') return definitionsOfDatabase(definitions, scope.database);
+
+  const tablesByDatabase = await readExistingTables(sql, scope.database);
+  const existingTables = [...(tablesByDatabase.get(scope.database)?.keys() ?? [])];
+  return definitionsOfTable(definitions, scope, existingTables);
 }

@@ -23,16 +23,16 @@ export interface RejectedSqlChange extends SqlChange {
 
 /** Sends the changes in order, and returns those that StarRocks refused. A refusal does not stop the others. */
 export async function executeSqlChanges(sql: Queryable, changes: readonly SqlChange[]): Promise<RejectedSqlChange[]> {
-  const refused: RejectedSqlChange[] = [];
+  const rejections: RejectedSqlChange[] = [];
   for (const change of changes) {
     try {
       for (const statement of change.statements) await sql.query(statement);
     } catch (error) {
       if (!isSqlRefusal(error)) throw error;
-      if (error.kind !== 'already-exists') refused.push({ ...change, why: sqlRefusalReason(error) });
+      if (error.kind !== 'already-exists') rejections.push({ ...change, why: sqlRefusalReason(error) });
     }
   }
-  return refused;
+  return rejections;
 }
 
 /** Retries refused changes as long as some succeed: a view may read another view that is created after it. */
@@ -40,8 +40,9 @@ export async function executeSqlChangesWithRetry(
   sql: Queryable,
   changes: readonly SqlChange[],
 ): Promise<RejectedSqlChange[]> {
-  const refused = await executeSqlChanges(sql, changes);
-  return refused.length === 0 || refused.length === changes.length ? refused : executeSqlChangesWithRetry(sql, refused);
+  const rejections = await executeSqlChanges(sql, changes);
+  const hasPartlySucceeded = rejections.length > 0 && rejections.length < changes.length;
+  return hasPartlySucceeded ? executeSqlChangesWithRetry(sql, rejections) : rejections;
 }
 
 /**
@@ -69,17 +70,18 @@ export interface UnreadableDefinition extends NamedDefinition {
   readonly why: string;
 }
 
-/** Runs `read`, and returns `otherwise` if StarRocks refuses it. */
-export type Attempt = <T>(about: NamedDefinition, otherwise: T, read: () => Promise<T>) => Promise<T>;
+/** Runs `read`, and returns `fallback` if StarRocks refuses it. */
+export type Attempt = <T>(definition: NamedDefinition, fallback: T, read: () => Promise<T>) => Promise<T>;
 
-/** @param untold the list to which the refusals are appended */
-export const createSqlErrorCollector =
-  (untold: UnreadableDefinition[]): Attempt =>
-  (about, otherwise, read) =>
+/** @param unreadable the list to which the refusals are appended */
+export function createSqlErrorCollector(unreadable: UnreadableDefinition[]): Attempt {
+  return (definition, fallback, read) =>
     read().catch(error => {
       if (!isSqlRefusal(error)) throw error;
+
       // An object that no longer exists was dropped during the backup, so do not report it as unreadable.
-      const isGone = about.database !== undefined && error.kind === 'does-not-exist';
-      if (!isGone) untold.push({ ...about, why: sqlRefusalReason(error) });
-      return otherwise;
+      const isGone = definition.database !== undefined && error.kind === 'does-not-exist';
+      if (!isGone) unreadable.push({ ...definition, why: sqlRefusalReason(error) });
+      return fallback;
     });
+}

@@ -34,14 +34,16 @@ const EXPIRY_OFF: Properties = {
 
 /** Returns the CREATE statement of a table or a view, from SHOW CREATE TABLE. */
 export async function showCreateTable(sql: Queryable, { database, table }: TableName): Promise<string> {
-  const [, text = ''] = Object.values((await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`))[0] ?? {});
+  const rows = await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`);
+  const [, text = ''] = Object.values(rows[0] ?? {});
   return text;
 }
 
 /** Reads a table's properties line by line. Each is on its own line, and StarRocks escapes nothing in a value. */
 async function readProperties(sql: Queryable, table: TableName): Promise<Properties> {
   const text = await showCreateTable(sql, table);
-  const lines = text.slice(text.lastIndexOf('\nPROPERTIES (')).matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
+  const propertiesClause = text.slice(text.lastIndexOf('\nPROPERTIES ('));
+  const lines = propertiesClause.matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
   return Object.fromEntries([...lines].map(([, key, value]) => [key, value]));
 }
 
@@ -53,14 +55,15 @@ const expiryIn = (properties: Properties): Properties =>
 export const readPartitionExpiry = async (sql: Queryable, table: TableName): Promise<PartitionExpiry> =>
   expiryIn(await readProperties(sql, table));
 
-export async function readTableSettings(sql: Queryable, of: DataTable): Promise<TableSettings> {
-  const { database, table } = of;
-  const properties = await readProperties(sql, of);
-  const replica_count = Math.max(0, ...wantedReplicaCounts(await sql.query(showPartitionsStatement(of))));
+export async function readTableSettings(sql: Queryable, dataTable: DataTable): Promise<TableSettings> {
+  const properties = await readProperties(sql, dataTable);
+  const partitionRows = await sql.query(showPartitionsStatement(dataTable));
+  const mostReplicas = Math.max(0, ...wantedReplicaCounts(partitionRows));
+
   return {
-    database,
-    table,
-    replicas: replica_count || Number(properties['replication_num'] ?? 1),
+    database: dataTable.database,
+    table: dataTable.table,
+    replicas: mostReplicas || Number(properties['replication_num'] ?? 1),
     colocation: properties['colocate_with'] ?? null,
     expiry: expiryIn(properties),
   };
@@ -85,9 +88,9 @@ export const changesToDisablePartitionExpiry = (table: TableName, expiry: Partit
  */
 export const reenablePartitionExpiryHints = (table: TableName, expiry: PartitionExpiry): string[] =>
   Object.entries(expiry).map(([key, value]) => {
-    const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will eventually fail' : '';
-    const start = setStatement(table, { [key]: value });
-    return `${table.database}.${table.table} keeps its old partitions${more}. To start ${key.split('.')[0]} again: ${start};`;
+    const warning = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will eventually fail' : '';
+    const statement = setStatement(table, { [key]: value });
+    return `${table.database}.${table.table} keeps its old partitions${warning}. To start ${key.split('.')[0]} again: ${statement};`;
   });
 
 /**
@@ -96,23 +99,27 @@ export const reenablePartitionExpiryHints = (table: TableName, expiry: Partition
  */
 export function tableSettingChanges(
   wanted: TableSettings,
-  now: Pick<TableSettings, 'replicas' | 'colocation'>,
+  current: Pick<TableSettings, 'replicas' | 'colocation'>,
 ): SqlChange[] {
   const { database, table, replicas, colocation } = wanted;
-  const number = String(replicas);
   const changes: SqlChange[] = [];
-  if (now.replicas !== replicas) {
-    const partitions = `ALTER TABLE ${sqlName(database, table)} MODIFY PARTITION (*) SET (${propertyList({ replication_num: number })})`;
+
+  if (current.replicas !== replicas) {
+    const replicaCount = String(replicas);
+    const forNewPartitions = setStatement(wanted, { 'default.replication_num': replicaCount });
+    const forExistingPartitions = `ALTER TABLE ${sqlName(database, table)} MODIFY PARTITION (*) SET (${propertyList({ replication_num: replicaCount })})`;
     changes.push({
       what: `the number of replicas of ${database}.${table}`,
-      statements: [setStatement(wanted, { 'default.replication_num': number }), partitions],
+      statements: [forNewPartitions, forExistingPartitions],
     });
   }
-  if (colocation !== null && now.colocation !== colocation) {
+
+  if (colocation !== null && current.colocation !== colocation) {
     changes.push({
       what: `the colocation of ${database}.${table} with ${colocation}`,
       statements: [setStatement(wanted, { colocate_with: colocation })],
     });
   }
+
   return changes;
 }

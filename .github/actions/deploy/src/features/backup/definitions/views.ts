@@ -52,10 +52,10 @@ const SECRET = new RegExp(
 const SECRET_IN_URL = /(?<=:\/\/[^\s/:@]+:)[^\s/]+(?=@)|(?<=:\/\/[^\s"']+\?\w+=)[^\s"']+/g;
 
 /** Masks whatever may be a secret in an external table, or in a view on FILES(). StarRocks masks only some secrets. */
-export const viewWithoutSecrets = (view: ViewDefinition): ViewDefinition =>
-  mayHoldSecrets(view)
-    ? { ...view, text: view.text.replace(SECRET, '$1"******"').replace(SECRET_IN_URL, '******') }
-    : view;
+export function viewWithoutSecrets(view: ViewDefinition): ViewDefinition {
+  if (!mayHoldSecrets(view)) return view;
+  return { ...view, text: view.text.replace(SECRET, '$1"******"').replace(SECRET_IN_URL, '******') };
+}
 
 /** The text that StarRocks writes before the AS of a materialized view, of a view, and of a view before 3.4. */
 const BEFORE_QUERY =
@@ -71,53 +71,69 @@ const BEFORE_QUERY =
  */
 function flawOf(view: ViewDefinition): string | null {
   const { table, text } = view;
-  if (table.includes('`') || !text.startsWith(['CREATE', kindOf(view), sqlName(table), '('].join(' ')))
-    return 'creates something else';
+  const expectedOpening = ['CREATE', kindOf(view), sqlName(table), '('].join(' ');
+  if (table.includes('`') || !text.startsWith(expectedOpening)) return 'creates something else';
   if (!isSingleStatement(text)) return 'has several statements';
+
+  // The body is the query or the engine. First find it as the lexer does.
   const tokens = sqlTokens(text);
   let depth = 0;
-  const outermost = tokens.filter(one => {
-    depth += Number(one.text === '(') - Number(one.text === ')');
-    return depth === 0 && /^(AS|ENGINE)$/i.test(one.text);
+  const bodyKeywords = tokens.filter(token => {
+    if (token.text === '(') depth++;
+    if (token.text === ')') depth--;
+    return depth === 0 && /^(AS|ENGINE)$/i.test(token.text);
   });
-  const start = outermost[0]?.index ?? 0;
-  const marks = [...text.matchAll(isExternal(view) ? /\n\) (?=ENGINE=)/g : BEFORE_QUERY)]
+  const bodyStart = bodyKeywords[0]?.index ?? 0;
+
+  // WITH `c` (`a`) AS (…) looks like the start of a body, and is harmless outside of comments and strings.
+  const isCommonTableExpression = (position: number): boolean =>
+    text.startsWith('AS (', position) && tokens.some(({ index }) => index === position);
+  const markedStarts = [...text.matchAll(isExternal(view) ? /\n\) (?=ENGINE=)/g : BEFORE_QUERY)]
     .map(({ 0: mark, index }) => index + mark.length)
-    // WITH `c` (`a`) AS (…) looks the same, and is harmless outside of comments and strings.
-    .filter(at => at === start || !(text.startsWith('AS (', at) && tokens.some(({ index }) => index === at)));
-  const head = tokens.filter(({ index }) => isExternal(view) || index < start).map(one => one.text);
+    .filter(position => position === bodyStart || !isCommonTableExpression(position));
+
   const flaw = 'has a name or a value that StarRocks would read as SQL';
-  if (marks.join() !== `${start}`) return flaw;
-  if (head.some(one => /^(--|\/\*|#|\$\$)/.test(one))) return flaw;
-  return isExternal(view) && (outermost.length > 1 || setsKeyTwice(head)) ? flaw : null;
+  const isMarkedOnlyAtBody = markedStarts.length === 1 && markedStarts[0] === bodyStart;
+  if (!isMarkedOnlyAtBody) return flaw;
+
+  const headTokens = tokens.filter(({ index }) => isExternal(view) || index < bodyStart).map(token => token.text);
+  const hasCommentInHead = headTokens.some(token => /^(--|\/\*|#|\$\$)/.test(token));
+  if (hasCommentInHead) return flaw;
+
+  if (!isExternal(view)) return null;
+  return bodyKeywords.length > 1 || setsKeyTwice(headTokens) ? flaw : null;
 }
 
 function setsKeyTwice(tokens: readonly string[]): boolean {
-  const pairs = tokens.flatMap((key, at) =>
-    tokens[at + 1] === '=' ? [[key.slice(1, -1), tokens[at + 2]] as const] : [],
+  const assignments = tokens.flatMap((key, index) =>
+    tokens[index + 1] === '=' ? [[key.slice(1, -1), tokens[index + 2]] as const] : [],
   );
-  const last = new Map(pairs);
-  return pairs.some(([key, value]) => last.get(key) !== value);
+  const lastValueByKey = new Map(assignments);
+  return assignments.some(([key, value]) => lastValueByKey.get(key) !== value);
 }
 
 type GlobalValues = ReadonlyMap<string, { readonly value: string }>;
 
 /**
  * Returns the change that creates a view, or that says why a restore must not.
- * @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more
+ * @param backendCount how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more
  * @param globals the cluster's global variables, of which the meaning of the view's query depends on two
  */
-export function createViewSqlChange(view: ViewDefinition, backends: number, globals: GlobalValues): SqlChange {
+export function createViewSqlChange(view: ViewDefinition, backendCount: number, globals: GlobalValues): SqlChange {
   const what = viewLabel(view);
   const leftOut = (why: string): SqlChange => ({ what, statements: [], whyLeftOut: `${why} Create it again.` });
+
   const flaw = flawOf(view);
   if (flaw !== null) return leftOut(`The definition of ${what} ${flaw}, so it was not run.`);
-  if (mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|"\*{6}"|:\*{6}@/.test(view.text))
-    return leftOut(`The backup has no password of ${what}, nor any property that may hold one.`);
-  const global = (name: string): string => sqlLiteral(globals.get(name)?.value ?? '');
-  const text = view.text
+
+  const hasMaskedSecret =
+    mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|"\*{6}"|:\*{6}@/.test(view.text);
+  if (hasMaskedSecret) return leftOut(`The backup has no password of ${what}, nor any property that may hold one.`);
+
+  const globalLiteral = (name: string): string => sqlLiteral(globals.get(name)?.value ?? '');
+  const setVariables = `SET sql_mode = ${globalLiteral('sql_mode')}, time_zone = ${globalLiteral('time_zone')}`;
+  const create = view.text
     .replace(/;\s*$/, '')
-    .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backends)));
-  const set = `SET sql_mode = ${global('sql_mode')}, time_zone = ${global('time_zone')}`;
-  return { what, statements: [`USE ${sqlName(view.database)}`, set, text] };
+    .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backendCount)));
+  return { what, statements: [`USE ${sqlName(view.database)}`, setVariables, create] };
 }
