@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { availabilityImpactPerWave } from '#deploy/planner/plan/impact.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
@@ -42,6 +43,23 @@ describe('a rollout over BEs', () => {
       }
     });
     fc.assert(property, { numRuns: 300 });
+  });
+
+  it('has the same impact by the world at its start as by the world before each wave', () => {
+    let sharedWorlds = 0;
+    const property = fc.property(rollout, sample => {
+      const { desired, truth } = triple(sample);
+      const { waves } = simulateRun(desired, truth.world, FULL_DEPLOY);
+      sharedWorlds += waves.filter(wave => (wave.worldBeforeRollout ?? wave.worldBefore) !== wave.worldBefore).length;
+
+      const separateWaves = waves.map(({ worldBeforeRollout: _, ...wave }) => wave);
+      expect(availabilityImpactPerWave(desired, { waves })).toEqual(
+        availabilityImpactPerWave(desired, { waves: separateWaves }),
+      );
+    });
+
+    fc.assert(property, { numRuns: 300 });
+    expect(sharedWorlds).toBeGreaterThan(0);
   });
 
   const [slow, dead] = ['10.0.0.5', '10.0.0.6'];
