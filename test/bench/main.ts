@@ -17,7 +17,7 @@ import { planMany } from './plan-many.ts';
 import { provePlans } from './prove-plans.ts';
 import { replicaStates } from './replica-states.ts';
 import { rollouts } from './rollouts.ts';
-import { doctorBesideOlder, statusBesideOlder } from './status-beside-older.ts';
+import { doctorBesideOlder, reviewBesideOlder, statusBesideOlder } from './status-beside-older.ts';
 import { supportLogs } from './support-logs.ts';
 import { changeOfRelease, restartsByRack, restartsOfBackends } from './under-writes.ts';
 import { withData } from './with-data.ts';
@@ -30,6 +30,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   files: deployFiles,
   status: statusBesideOlder,
   doctor: doctorBesideOlder,
+  review: reviewBesideOlder,
   rollouts,
   'be-restarts': restartsOfBackends,
   racks: restartsByRack,

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { bundle } from '../../.github/actions/deploy/build.ts';
 import { Project } from '../e2e/project.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
+import { manyHosts } from './compile-many.ts';
 import { median, rounds } from './median.ts';
 import { bundleOfCommit } from './older-bundle.ts';
 
@@ -13,11 +14,17 @@ import { bundleOfCommit } from './older-bundle.ts';
 const OLDER = { release: '0.7.0', commit: 'd1710af5', rounds: 15 };
 /** The last release in which a machine tried its connections to only five others. */
 const BEFORE_ALL_PAIRS = { release: '0.6.0', commit: 'dd31bc2a', rounds: 3 };
+/** The last release in which `review` built a view of the whole cluster for each wave. */
+const BEFORE_SHARED_VIEWS = { release: '0.9.0', commit: 'bae556c3', rounds: 5 };
 
 /** Seconds on the clock, and of the processors for the program and the programs that it starts. */
 interface Cost {
   readonly clock: number;
   readonly processors: number;
+}
+
+interface Result extends Cost {
+  readonly output: string;
 }
 
 type Command = () => Promise<Cost>;
@@ -65,6 +72,46 @@ export async function* doctorBesideOlder(): AsyncIterable<string> {
   }
 }
 
+/**
+ * `review` of today's bundle beside that of 0.9.0, for an upgrade of 300 machines that each has compiled itself.
+ * @throws if the two print different reviews
+ */
+export async function* reviewBesideOlder(): AsyncIterable<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-bench-'));
+  const before = new Project('');
+  const now = new Project('');
+  const outputs = new Set<string>();
+
+  const reviewOf = async (program: string, project: Project): Promise<Command> => {
+    const place = { cwd: project.folder, key: '' };
+    const declare = async (release: string) => {
+      writeFileSync(join(project.folder, 'cluster.yaml'), manyHosts(300, release));
+      await costOf(program, ['compile'], place);
+    };
+
+    await declare('4.1.3');
+    project.commit('Declare the cluster');
+    await declare('4.1.4');
+
+    return async () => {
+      const result = await costOf(program, ['review'], { ...place, exitCode: 2 });
+      outputs.add(result.output);
+      if (outputs.size > 1) throw new Error(`the reviews differ:\n${[...outputs].join('\n')}`);
+      return result;
+    };
+  };
+
+  try {
+    await bundle(folder);
+    const older = await reviewOf(bundleOfCommit(BEFORE_SHARED_VIEWS.commit), before);
+    const today = await reviewOf(join(folder, 'index.cjs'), now);
+    yield `review of an upgrade of 300 hosts: ${await compare(older, today, BEFORE_SHARED_VIEWS)}`;
+  } finally {
+    for (const project of [before, now]) project.remove();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
 const withThreeFrontends = (sandbox: Sandbox): string =>
   sandbox.clusterYaml('', (_host, index) => (index < 3 ? '' : ', fe: none'));
 
@@ -89,26 +136,27 @@ async function withCluster<T>(
   }
 }
 
-/** @throws unless the command ends with 0 */
+/** @throws unless the command ends with `exitCode` */
 async function costOf(
   program: string,
   words: readonly string[],
-  { cwd, key }: { readonly cwd: string; readonly key: string },
-): Promise<Cost> {
+  { cwd, key, exitCode = 0 }: { readonly cwd: string; readonly key: string; readonly exitCode?: number },
+): Promise<Result> {
   const start = performance.now();
   const { stdout } = await promisify(execFile)(
     'bash',
-    ['-c', '"$@" && times', '-', process.execPath, program, ...words],
+    ['-c', `"$@"; [ $? = ${exitCode} ] && times`, '-', process.execPath, program, ...words],
     {
       cwd,
       env: { ...process.env, SSH_PRIVATE_KEY: key, LC_ALL: 'C' },
     },
   );
   const clock = (performance.now() - start) / 1000;
-  // The last line of `times` has the user and system time of the shell's children.
+  // `times` prints two lines. The last has the user and system time of the shell's children.
   const times = [...stdout.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
   return {
     clock,
+    output: stdout.replace(/(.*\n){2}$/, ''),
     processors: times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0),
   };
 }
