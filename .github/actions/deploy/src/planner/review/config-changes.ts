@@ -1,10 +1,5 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
-import {
-  generatedHostFolderPath,
-  hostNameDerivedFromIp,
-  hostPort,
-  splitHostFilePath,
-} from '#compiler/contract/address.ts';
+import { hostNameDerivedFromIp, hostPort, splitHostFilePath } from '#compiler/contract/address.ts';
 import type { BastionAccess, BucketSettings, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
@@ -33,25 +28,32 @@ const DERIVED = new Set(['cluster.json', DIGESTS_FILE, 'README.md', ...Object.va
 export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap<string, string>): FileChange[] {
   const groups = new Map<string, { path: string; hosts: string[]; diff: string }>();
   const paths = [...new Set([...base.keys(), ...head.keys()])].sort();
-  const known = (files: ReadonlyMap<string, string>, address: string) =>
-    [...files.keys()].some(path => path.startsWith(`${generatedHostFolderPath(address)}/`));
-  const whole = new Map<string, boolean>();
+  const machinesBefore = machinesWithFiles(base);
+  const machinesAfter = machinesWithFiles(head);
+
   for (const path of paths) {
-    const [before, after] = [undigested(base.get(path)), undigested(head.get(path))];
-    if (before === after || DERIVED.has(path)) continue;
+    if (base.get(path) === head.get(path) || DERIVED.has(path)) continue;
+
     const { address = null, path: name = path } = splitHostFilePath(path) ?? {};
-    if (address !== null) {
-      if (!whole.has(address)) whole.set(address, !known(base, address) || !known(head, address));
-      if (whole.get(address) === true) continue;
-    }
+    const comesOrGoes = address !== null && !(machinesBefore.has(address) && machinesAfter.has(address));
+    if (comesOrGoes) continue;
+
+    const before = undigested(base.get(path));
+    const after = undigested(head.get(path));
+    if (before === after) continue;
+
     const diff = createTwoFilesPatch('', '', before ?? '', after ?? '', '', '', { headerOptions: OMIT_HEADERS });
     const key = `${name}\0${neutral(diff, address)}`;
     const group = groups.get(key) ?? { path: name, hosts: [], diff };
     if (address !== null) group.hosts.push(address);
     groups.set(key, group);
   }
+
   return [...groups.values()];
 }
+
+const machinesWithFiles = (files: ReadonlyMap<string, string>): ReadonlySet<string> =>
+  new Set([...files.keys()].flatMap(path => splitHostFilePath(path)?.address ?? []));
 
 /** Returns the settings that differ in the conf files of each machine, by `address/path`. */
 export function confChangesByFile(

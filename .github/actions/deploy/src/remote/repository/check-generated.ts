@@ -1,7 +1,7 @@
-import { readFileSync, statSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
-import { join, relative } from 'node:path';
-import { readCompiledConf, withSlashes } from '#compiler/command/compiled-folder.ts';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import {
   type EarlierCompiles,
   earlierCompilesOfCommit,
@@ -38,14 +38,20 @@ export interface GeneratedFolderDiff {
 
 /**
  * Compiles the cluster file and compares the result with generated/.
- * @param main the compiled folder of a commit, whose digests and ports replace those that generated/ records
  * @throws DeployError E_NO_CLUSTER_FILE
  */
-export async function diffGeneratedFolder(
+export const diffGeneratedFolder = async (clusterFile: string, generated: string): Promise<GeneratedFolderDiff> =>
+  (await readForDiffs(clusterFile, generated))();
+
+/**
+ * Reads the cluster file and generated/ once, and returns a function that compiles the one and compares it with the other.
+ * Its argument is the compiled folder of a commit, whose digests and ports replace those that generated/ records.
+ * @throws DeployError E_NO_CLUSTER_FILE
+ */
+export async function readForDiffs(
   clusterFile: string,
   generated: string,
-  main?: ReadonlyMap<string, string>,
-): Promise<GeneratedFolderDiff> {
+): Promise<(main?: ReadonlyMap<string, string>) => GeneratedFolderDiff> {
   const text = await readFile(clusterFile).catch((error: NodeJS.ErrnoException) => {
     throw new DeployError({
       code: 'E_NO_CLUSTER_FILE',
@@ -73,10 +79,13 @@ export async function diffGeneratedFolder(
       compiled: { files, clusterJson },
     };
   };
-  if (main !== undefined) return diffAfter(earlierCompilesOfCommit(previous, main));
-  // Whether the folder is fresh does not depend on git. If it is not, the answer is what `compile` would write.
-  const diff = diffAfter({ previous, digestsFileText, writtenFiles: filesOfLastCompile(previous) });
-  return diff.compiled !== null && stalePaths(diff).length === 0 ? diff : diffAfter(readEarlierCompiles(generated));
+
+  return main => {
+    if (main !== undefined) return diffAfter(earlierCompilesOfCommit(previous, main));
+    // Whether the folder is fresh does not depend on git. If it is not, the answer is what `compile` would write.
+    const diff = diffAfter({ previous, digestsFileText, writtenFiles: filesOfLastCompile(previous) });
+    return diff.compiled !== null && stalePaths(diff).length === 0 ? diff : diffAfter(readEarlierCompiles(generated));
+  };
 }
 
 /** Leaves out extra files that the compiler did not write, because no deploy uses them. */
@@ -113,22 +122,25 @@ export async function assertGeneratedIsFresh(clusterFile: string, generated: str
 
 /** Reads all files under a folder, by relative path. Returns an empty map if the folder does not exist. */
 export async function readGeneratedTree(folder: string): Promise<Map<string, GeneratedFileOnDisk>> {
-  const entries = await readdir(folder, { withFileTypes: true, recursive: true }).catch(
-    (error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return [];
-      throw error;
-    },
-  );
   const found = new Map<string, GeneratedFileOnDisk>();
-  for (const entry of entries) {
-    const path = join(entry.parentPath, entry.name);
-    if (entry.isDirectory()) continue;
-    // The compiler writes no links or pipes, so they count as wrong files and are not read.
-    const runs = entry.isFile() && (statSync(path).mode & 0o100) !== 0;
-    const text = entry.isFile() ? readFileSync(path, 'utf8') : null;
-    found.set(withSlashes(relative(folder, path)), { text, mode: runs ? '0755' : '0644' });
-  }
+
+  // A large cluster has thousands of small files, which cost far less without the thread pool.
+  const visit = (prefix: string): void => {
+    for (const entry of readdirSync(join(folder, prefix), { withFileTypes: true })) {
+      const path = `${prefix}${entry.name}`;
+      if (entry.isDirectory()) visit(`${path}/`);
+      // The compiler writes no links or pipes, so they count as wrong files and are not read.
+      else found.set(path, entry.isFile() ? readFileOnDisk(`${folder}/${path}`) : { text: null, mode: '0644' });
+    }
+  };
+  if (statSync(folder, { throwIfNoEntry: false }) !== undefined) visit('');
+
   return found;
+}
+
+function readFileOnDisk(path: string): GeneratedFileOnDisk {
+  const isExecutable = (statSync(path).mode & 0o100) !== 0;
+  return { text: readFileSync(path, 'utf8'), mode: isExecutable ? '0755' : '0644' };
 }
 
 /** Returns the cluster that a compile would write now, or else the one in generated/; null if neither can be read. */

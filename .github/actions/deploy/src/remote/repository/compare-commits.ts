@@ -17,9 +17,9 @@ import { onlyFromEarlierCommit } from '../../planner/review/earlier-base.ts';
 import { type Review, reviewChange } from '../../planner/review/review.ts';
 import { keyFingerprint } from '../ssh/known-hosts.ts';
 import {
-  diffGeneratedFolder,
   type GeneratedFolderDiff,
   invalidClusterError,
+  readForDiffs,
   readGeneratedTree,
   stalePaths,
 } from './check-generated.ts';
@@ -40,9 +40,10 @@ interface ComparedPaths {
  * @throws DeployError E_BASE, E_GENERATED_BROKEN, E_INVALID_CLUSTER, E_NO_CLUSTER_FILE
  */
 export async function reviewChangesSinceCommit(base: string, input: ComparedPaths) {
-  const { headFiles, isStale, forgery } = await readHead(base, input);
+  const readTree = baseTreeReader(input.generatedFolder);
+  const { headFiles, isStale, forgery } = await readHead(base, input, readTree);
   const head = clusterJsonFromFiles(headFiles, input.generatedFolder);
-  const states = declaredStatesUpTo(base, input.generatedFolder, head.cluster);
+  const states = declaredStatesUpTo(base, input.generatedFolder, head.cluster, readTree);
   const { value: newest } = await states.next();
   const keys = {
     before: await readFileAtCommit(process.cwd(), base, input.knownHostsFile),
@@ -73,10 +74,11 @@ export async function reviewChangesSinceCommit(base: string, input: ComparedPath
 async function readHead(
   base: string,
   { clusterFile, generatedFolder }: ComparedPaths,
+  readTree: BaseTreeReader,
 ): Promise<{ headFiles: Map<string, string>; isStale: boolean; forgery: Problem | null }> {
   if (clusterFile === undefined)
     return { headFiles: fileTextsByPath(await readGeneratedTree(generatedFolder)), isStale: false, forgery: null };
-  const diff = await diffGeneratedSinceCommit(base, clusterFile, generatedFolder);
+  const diff = await diffGeneratedSinceCommit(base, clusterFile, generatedFolder, readTree);
   if (diff.compiled === null) throw invalidClusterError(diff);
   return {
     headFiles: fileTextsByPath(diff.compiled.files),
@@ -100,12 +102,14 @@ export async function diffGeneratedSinceCommit(
   base: string,
   clusterFile: string,
   generated: string,
+  readTree = baseTreeReader(generated),
 ): Promise<GeneratedDiffSinceCommit> {
-  const own = await diffGeneratedFolder(clusterFile, generated);
+  const diffAfter = await readForDiffs(clusterFile, generated);
+  const own = diffAfter();
   if (own.compiled === null) return { ...own, forgery: null };
   let afterBase: GeneratedFolderDiff | undefined;
-  for await (const { files } of declaredStatesUpTo(base, generated, own.compiled.clusterJson.cluster)) {
-    const diff = await diffGeneratedFolder(clusterFile, generated, files);
+  for await (const { files } of declaredStatesUpTo(base, generated, own.compiled.clusterJson.cluster, readTree)) {
+    const diff = diffAfter(files);
     if (isDeepStrictEqual(diff.compiled?.files, own.compiled.files)) return { ...own, forgery: null };
     afterBase ??= diff;
   }
@@ -121,6 +125,19 @@ const forgeryProblem = (base: string, generated: string): Problem => ({
   hint: `Run \`${localCommand('git', 'restore', `--source=${base.slice(0, 12)}`, localPath(generated))} && ${spellCommand('compile')}\`, and commit the result.`,
 });
 
+type BaseTreeReader = (commit: string, cluster: string) => Promise<ReadonlyMap<string, string>>;
+
+/** Returns `readBaseTree` with a memory of its last answer: the check of the digests and the review need the same commit. */
+function baseTreeReader(generated: string): BaseTreeReader {
+  let last: { commit: string; cluster: string; files: ReadonlyMap<string, string> } | undefined;
+
+  return async (commit, cluster) => {
+    if (last?.commit !== commit || last.cluster !== cluster)
+      last = { commit, cluster, files: await readBaseTree(commit, generated, cluster) };
+    return last.files;
+  };
+}
+
 interface CommittedState {
   readonly commit: string;
   readonly cluster: ClusterJson;
@@ -135,10 +152,11 @@ async function* declaredStatesUpTo(
   base: string,
   generated: string,
   name: string,
+  readTree: BaseTreeReader,
 ): AsyncGenerator<CommittedState, undefined> {
   const log = ['log', '--first-parent', '--format=%P', `--max-count=${MAX_HISTORY_COMMITS}`];
   const read = async (commit: string) => {
-    const files = await readBaseTree(commit, generated, name);
+    const files = await readTree(commit, name);
     return { commit, files, cluster: readClusterJson(files.get('cluster.json') ?? '').cluster };
   };
   const newest = await read(base);
@@ -220,7 +238,7 @@ export async function readGeneratedFilesAtCommit(
     const { exitCode, stderr } = await git('-C', top || '.', 'archive', '--format=tar', '-o', file, tree);
     if (exitCode !== 0) throw baseCommitError(commit, `cannot be read: ${stderr.trim()}`);
     const files = new Map<string, string>();
-    for await (const entry of createReadStream(file).pipe(extract())) {
+    for await (const entry of createReadStream(file, { highWaterMark: 2 ** 22 }).pipe(extract())) {
       const content = await text(entry);
       if (entry.header.type === 'file') files.set(entry.header.name, content);
     }
