@@ -38,8 +38,8 @@ function groupRows(all: readonly MemberChange[]): RowGroup[] {
   });
 }
 
-/** Matches the name of an FE or BE, such as `BE 10.0.0.1:9050` or `BE [fd00::1]:9050`: its kind, host and port. */
-const ROW_NAME = /^([FB]E) \[?(.+?)\]?:(\d+)$/;
+/** Matches the name of a node, such as `BE 10.0.0.1:9050` or `BE [fd00::1]:9050`: its kind, host and port. */
+const ROW_NAME = /^(FE|BE|compute node) \[?(.+?)\]?:(\d+)$/;
 
 export function unchangedNodeCountSentence({ changes, unchanged }: ExpectedMemberChanges): string {
   if (changes.length === 0) return `All ${plural(unchanged, 'row')} stay as they are: a restart does not change them.`;
