@@ -1,7 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
-import { becomes, cluster, everything, plannedSteps, stopped, story, withBlacklists } from '../plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  everything,
+  plannedSteps,
+  stopped,
+  story,
+  withBackends,
+  withBlacklists,
+} from '../plan/worlds.ts';
 
 const shared_data = { location: 's3://lake', properties: {}, secrets: {} };
 
@@ -43,6 +52,13 @@ describe('a compute node that leaves', () => {
     const { desired, world } = scaleIn(2, 1);
     expect(kindsOf({ desired, world: stopped(world, '10.0.0.3', 'starrocks-cn') })).not.toContain('addToBlacklist');
     expect(kindsOf(scaleIn(2, 1, '3.5.6'))).toEqual(['stop', 'dropComputeNode']);
+  });
+
+  it('stays while no compute node that remains is up', () => {
+    const { desired, world } = scaleIn(2, 1);
+    const hosts = { ...world.hosts, '10.0.0.2': { known: false, reason: 'off' } as const };
+    const alone = withBackends({ ...world, hosts }, '10.0.0.2', { alive: false });
+    expect(story(desired, alone)).toEqual([['later: E_GATE 10.0.0.3']]);
   });
 
   it('stops with at most a third of the compute nodes', () => {

@@ -295,7 +295,10 @@ const removeBackendStep = (node: BeNode, reason: string, stop: readonly Operatio
 
 function removeDrainedBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
   const drained = nodes.filter(node => isChosenMember(node) && whyGateFails(drainedGate(node), view) === null);
-  if (drained.length === 0) return null;
+  if (drained.length === 0) {
+    const needed = nodes.filter(node => isChosenMember(node) && isComputeNode(node));
+    return waitOrPostponeNodes(view, needed, node => whyGateFails(drainedGate(node), view) ?? '', 'removed');
+  }
 
   const backends = drained.filter(node => !isComputeNode(node));
   if (backends.length > 0) {

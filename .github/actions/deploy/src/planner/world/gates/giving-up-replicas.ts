@@ -11,8 +11,8 @@ import {
 } from '../cluster-view.ts';
 import { isShownAlive } from '../member-state.ts';
 import { describeUnmountedDisks } from '../node-advice.ts';
-import { isCrashLooping, isServing, lacksData } from '../node-state.ts';
-import { countReplicasLeft } from '../other-replicas.ts';
+import { isCrashLooping, isDownOrDead, isServing, lacksData } from '../node-state.ts';
+import { countReplicasLeft, standInBackends } from '../other-replicas.ts';
 import { countTabletsIn, countUnhealthyTablets, type TabletGroup, tabletsOnBackend } from '../replica-map.ts';
 import type { GateNode, GateNodes } from './gate-subjects.ts';
 
@@ -62,10 +62,19 @@ function sum(nodes: readonly BeNode[], column: string): KnownOrUnknown<number> {
   return knownValue(bytes);
 }
 
+/** On object storage, a compute node that works may leave only while one that stays can read the data. */
+function whyLeavingComputeNodeIsNeeded(v: ClusterView, key: string): string | null {
+  const mayWork = allBackends(v).some(node => node.key === key && !isDownOrDead(node));
+  const hasSuccessor = v.backends.some(node => standInBackends(v).has(node));
+  return v.desired.shared_data !== undefined && mayWork && !hasSuccessor
+    ? 'no compute node that stays is up, so no query could read data'
+    : null;
+}
+
 export function whyBackendIsNotDrained(v: ClusterView, { node: key }: GateNode): string | null {
   const row = allBackends(v).find(node => node.key === key)?.row;
   if (row == null) return `${key} is not registered`;
-  if (row.is_compute_node === true) return null;
+  if (row.is_compute_node === true) return whyLeavingComputeNodeIsNeeded(v, key);
   if (!row.system_decommissioned) return `${key} still takes tablets`;
   return row.tablet_num === 0 ? null : `${key} still holds ${row.tablet_num} tablets`;
 }
