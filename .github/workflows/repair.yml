@@ -37,7 +37,7 @@ on:
         type: string
         default: ''
       what:
-        description: "what: For restore, all, a database, or a table such as sales.orders; a dry run without it lists the backups. For recover, accept-loss or empty. For deploy, restart and start, revert-secrets or empty."
+        description: "what: For restore, all, a database, or a table such as sales.orders; a dry run without it lists the backups. For recover, accept-loss or empty."
         type: string
         default: ''
       from:
