@@ -248,13 +248,13 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
   [
     'the verbs of the program, and a dry run unless somebody says otherwise',
     'repair.yml',
-    ', password, destroy]',
+    ', password, history, destroy]',
     ', destroy]',
   ],
   [
     'the verbs of the program, and a dry run unless somebody says otherwise',
     'repair.yml',
-    'password, destroy]',
+    'password, history, destroy]',
     'password, destroy, rollback]',
   ],
   [
