@@ -2,8 +2,8 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSyn
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { searchLogs } from '#deploy/features/logs/search-logs.ts';
 import type { StoredRecord } from '#deploy/report/audit-record.ts';
-import { searchLogs } from '#deploy/run/logs/search-logs.ts';
 import { callsIn, shBlock } from '../check/examples.ts';
 import { startS3 } from '../sandbox/s3.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';

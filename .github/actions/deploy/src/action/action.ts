@@ -1,6 +1,7 @@
 import { DeployError, type Problem } from '../base/error.ts';
 import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES } from '../base/verbs.ts';
 import { backupContentsText, listBackups } from '../features/backup/list-backups.ts';
+import { destroyCommands } from '../features/destroy/destroy-commands.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
 import { outdatedWorkflows, outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
 import { runningProgramPath } from '../features/install/running-program.ts';
@@ -29,7 +30,6 @@ import { DRY_RUN_HEADING, NOTHING_CHANGED } from '../report/summary-opening.ts';
 import { failsWorkflowJob, hasChanges, isPlanRefused, runResultSentence } from '../report/verdict.ts';
 import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
 import { encodeApproval } from '../run/approval.ts';
-import { destroyCommands } from '../run/destroy-commands.ts';
 import { trackProgress } from '../run/track-progress.ts';
 import { rejectInputsNotTaken } from '../run/verb-inputs.ts';
 import { approvalOfDryRun, checkApprovalRequest, checkTaskIsApproved } from './approval-request.ts';

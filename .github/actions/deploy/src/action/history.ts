@@ -1,7 +1,8 @@
 /** The mode `history`: shows who has changed what. */
-import { historySummary, renderHistory } from '../report/history-screen.ts';
+
+import { readClusterHistory } from '../features/history/cluster-history.ts';
+import { historySummary, renderHistory } from '../features/history/history-screen.ts';
 import { problemText } from '../report/note-renderers.ts';
-import { readClusterHistory } from '../run/cluster-history.ts';
 import { prepareRunWithOptionalPassword } from '../run/optional-password.ts';
 import { rejectInputsNotTaken } from '../run/verb-inputs.ts';
 import { clusterFromStepInputs, runInputFromActionInputs } from './inputs.ts';

@@ -2,14 +2,14 @@ import { join } from 'node:path';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { startOfAge } from '../base/input-kinds.ts';
 import { escapeControlCharacters, escapeOutputLine } from '../base/safe-text/visible.ts';
+import { LOG_LIMIT_BYTES, type LogSearch, type LogSearchResult, searchLogs } from '../features/logs/search-logs.ts';
+import { SupportFolder } from '../features/logs/support-folder.ts';
+import { fileSizeText, gapLines, USER_DATA_WARNING } from '../features/logs/support-index.ts';
 import { problemText } from '../report/note-renderers.ts';
-import { fileSizeText, gapLines, USER_DATA_WARNING } from '../report/support-index.ts';
-import { LOG_LIMIT_BYTES, type LogSearch, type LogSearchResult, searchLogs } from '../run/logs/search-logs.ts';
 import { prepareRun } from '../run/prepare-run.ts';
 import { askStarRocksPassword } from './ask-password.ts';
 import { printLine, printNotice, writeWithBackpressure } from './output.ts';
 import { runInputFromCliOptions, type TerminalOptions } from './run-in-terminal.ts';
-import { SupportFolder } from './support-folder.ts';
 
 export interface PeriodOptions extends TerminalOptions {
   readonly since?: string;

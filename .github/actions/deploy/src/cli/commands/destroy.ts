@@ -1,5 +1,5 @@
+import { destroyCommands } from '../../features/destroy/destroy-commands.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
-import { destroyCommands } from '../../run/destroy-commands.ts';
 import { parseHostsOption } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';

@@ -1,9 +1,9 @@
 import type { Problem } from '../../base/error.ts';
 import { startOfAge } from '../../base/input-kinds.ts';
-import { type HistoryLayout, historySince, renderHistory } from '../../report/history-screen.ts';
+import { readClusterHistory } from '../../features/history/cluster-history.ts';
+import { type HistoryLayout, historySince, renderHistory } from '../../features/history/history-screen.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import { readRunHistory } from '../../run/audit-records.ts';
-import { readClusterHistory } from '../../run/cluster-history.ts';
 import { prepareRunWithOptionalPassword } from '../../run/optional-password.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';

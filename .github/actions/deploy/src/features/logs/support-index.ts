@@ -1,9 +1,9 @@
-import { groupBy } from '../base/group-by.ts';
-import { escapeControlCharacters } from '../base/safe-text/visible.ts';
-import { VERSION } from '../base/version.ts';
-import { addressRangeText } from './addresses.ts';
-import type { RunReport } from './run-report.ts';
-import { mysqlTable, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
+import { VERSION } from '../../base/version.ts';
+import { addressRangeText } from '../../report/addresses.ts';
+import type { RunReport } from '../../report/run-report.ts';
+import { mysqlTable, wrapText, wrapWithHangingIndent } from '../../report/terminal-text.ts';
 
 export interface CollectedFile {
   /** Its path in the folder, such as `10.0.0.1/starrocks-fe/fe.log`. */

@@ -4,8 +4,8 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
-import type { StreamingConnection } from '../ssh/connection.ts';
-import { runStreamedCommand } from './attached.ts';
+import { runStreamedCommand } from '../../remote/machine/attached.ts';
+import type { StreamingConnection } from '../../remote/ssh/connection.ts';
 import script from './read-logs.sh';
 
 /** The lines to read from one machine. Times are milliseconds since 1970 by its own clock. */

@@ -9,12 +9,12 @@ import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { allServicesOf, nodeServicesOf } from '../../planner/world/placement.ts';
 import { findReachedMachine } from '../../planner/world/world.ts';
 import { logFolderOf } from '../../remote/machine/log-folder.ts';
-import { type LogPlace, type LogQuery, type MeasuredLog, measureLogs } from '../../remote/machine/read-logs.ts';
-import { type CollectedFile, fileSizeText } from '../../report/support-index.ts';
-import { requestedHosts } from '../chosen-hosts.ts';
-import { clusterMachinesForHosts } from '../cluster-machines.ts';
-import type { RunOptions } from '../run-state.ts';
+import { requestedHosts } from '../../run/chosen-hosts.ts';
+import { clusterMachinesForHosts } from '../../run/cluster-machines.ts';
+import type { RunOptions } from '../../run/run-state.ts';
 import { bytesOfLog, largestLogSize, wholeLinesOfLog } from './copy-log.ts';
+import { type LogPlace, type LogQuery, type MeasuredLog, measureLogs } from './read-logs.ts';
+import { type CollectedFile, fileSizeText } from './support-index.ts';
 
 /** The most that one call takes from all machines together. */
 export const LOG_LIMIT_BYTES = 4 * 2 ** 30;

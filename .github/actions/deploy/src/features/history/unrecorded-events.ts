@@ -5,17 +5,17 @@
 
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
-import { groupBy } from '../base/group-by.ts';
-import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
-import type { ConfTexts } from '../planner/world/conf-sources.ts';
-import { changesByHand } from '../planner/world/hand-edits.ts';
-import { containerStatePhrase } from '../planner/world/observed-machine.ts';
-import { nodeNounOf } from '../planner/world/placement.ts';
-import { groupDrift } from '../planner/world/setting-drift.ts';
-import { BOOT_MS } from '../remote/machine/exits.ts';
-import type { LoggedChange, MachineTraces } from '../remote/machine/traces.ts';
-import { addressRangeText } from './addresses.ts';
-import { isTaskRecord, type StoredRecord } from './audit-record.ts';
+import { groupBy } from '../../base/group-by.ts';
+import type { ClusterNode, ClusterView } from '../../planner/world/cluster-view.ts';
+import type { ConfTexts } from '../../planner/world/conf-sources.ts';
+import { changesByHand } from '../../planner/world/hand-edits.ts';
+import { containerStatePhrase } from '../../planner/world/observed-machine.ts';
+import { nodeNounOf } from '../../planner/world/placement.ts';
+import { groupDrift } from '../../planner/world/setting-drift.ts';
+import { BOOT_MS } from '../../remote/machine/exits.ts';
+import { addressRangeText } from '../../report/addresses.ts';
+import { isTaskRecord, type StoredRecord } from '../../report/audit-record.ts';
+import type { LoggedChange, MachineTraces } from './traces.ts';
 
 export interface UnrecordedEvent {
   /** One clause, such as `10.0.0.4 booted`. */

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type LogQuery, measureLogs } from '#deploy/remote/machine/read-logs.ts';
-import { largestLogSize, wholeLinesOfLog } from '#deploy/run/logs/copy-log.ts';
+import { largestLogSize, wholeLinesOfLog } from '#deploy/features/logs/copy-log.ts';
+import { type LogQuery, measureLogs } from '#deploy/features/logs/read-logs.ts';
 
 let folder: string;
 beforeEach(() => {

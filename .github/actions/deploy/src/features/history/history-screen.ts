@@ -1,12 +1,18 @@
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
-import type { Problem } from '../base/error.ts';
-import { escapeControlCharacters } from '../base/safe-text/visible.ts';
-import { auditRecordText, changeOfRun, personOfRun, type StoredRecord } from './audit-record.ts';
-import { allOrNothingPageSection, escapeMarkdown, JOB_SUMMARY_LIMIT, markdownPage } from './markdown.ts';
-import { mergedProblemNotes } from './note.ts';
-import { noteAsListItem } from './note-renderers.ts';
-import { NOTHING_CHANGED } from './summary-opening.ts';
-import { firstLines, PAGE_WIDTH, truncateToWidth, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
+import type { Problem } from '../../base/error.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
+import { auditRecordText, changeOfRun, personOfRun, type StoredRecord } from '../../report/audit-record.ts';
+import { allOrNothingPageSection, escapeMarkdown, JOB_SUMMARY_LIMIT, markdownPage } from '../../report/markdown.ts';
+import { mergedProblemNotes } from '../../report/note.ts';
+import { noteAsListItem } from '../../report/note-renderers.ts';
+import { NOTHING_CHANGED } from '../../report/summary-opening.ts';
+import {
+  firstLines,
+  PAGE_WIDTH,
+  truncateToWidth,
+  wrapText,
+  wrapWithHangingIndent,
+} from '../../report/terminal-text.ts';
 import type { UnrecordedEvent } from './unrecorded-events.ts';
 
 export interface ClusterHistory {

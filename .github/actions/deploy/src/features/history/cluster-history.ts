@@ -1,18 +1,18 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { DeployError, nullOnDeployError, type Problem } from '../base/error.ts';
-import { groupBy } from '../base/group-by.ts';
-import { redactData } from '../base/safe-text/redact.ts';
-import { readOnlyView, requestIncludesHost } from '../planner/world/cluster-view.ts';
-import { findReachedMachine, type World } from '../planner/world/world.ts';
-import { type MachineTraces, readMachineTraces } from '../remote/machine/traces.ts';
-import { desiredAndDeployedFileReaders } from '../remote/repository/settings-diff.ts';
-import { addressRangeText } from '../report/addresses.ts';
-import type { ClusterHistory } from '../report/history-screen.ts';
-import { findUnrecordedEvents } from '../report/unrecorded-events.ts';
-import { readRecordsOfHosts, runsOfChosenHosts } from './audit-records.ts';
-import { ClusterMachines, initialObservedState } from './cluster-machines.ts';
-import { addFactsOfRunningNodes, hasLeader } from './planner-facts.ts';
-import type { RunOptions } from './run-state.ts';
+import { DeployError, nullOnDeployError, type Problem } from '../../base/error.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { redactData } from '../../base/safe-text/redact.ts';
+import { readOnlyView, requestIncludesHost } from '../../planner/world/cluster-view.ts';
+import { findReachedMachine, type World } from '../../planner/world/world.ts';
+import { desiredAndDeployedFileReaders } from '../../remote/repository/settings-diff.ts';
+import { addressRangeText } from '../../report/addresses.ts';
+import { readRecordsOfHosts, runsOfChosenHosts } from '../../run/audit-records.ts';
+import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
+import { addFactsOfRunningNodes, hasLeader } from '../../run/planner-facts.ts';
+import type { RunOptions } from '../../run/run-state.ts';
+import type { ClusterHistory } from './history-screen.ts';
+import { type MachineTraces, readMachineTraces } from './traces.ts';
+import { findUnrecordedEvents } from './unrecorded-events.ts';
 
 /**
  * Reads the runs of the chosen machines, and what has happened there without a run. It asks all machines, because the

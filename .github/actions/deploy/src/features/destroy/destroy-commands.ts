@@ -1,11 +1,11 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
-import { BOOT_FILES, BOOT_UNITS } from '../planner/conditions/boot-units.ts';
-import { type FilledFolder, filledFoldersOf } from '../planner/world/filled-folders.ts';
-import { nodeServicesOf } from '../planner/world/placement.ts';
-import { isInDeployDir } from '../planner/world/written-folders.ts';
-import { selectHostsByAddress } from './chosen-hosts.ts';
+import { BOOT_FILES, BOOT_UNITS } from '../../planner/conditions/boot-units.ts';
+import { type FilledFolder, filledFoldersOf } from '../../planner/world/filled-folders.ts';
+import { nodeServicesOf } from '../../planner/world/placement.ts';
+import { isInDeployDir } from '../../planner/world/written-folders.ts';
+import { selectHostsByAddress } from '../../run/chosen-hosts.ts';
 
 /**
  * Returns the commands that end a cluster and delete its data. Only a person may run them; this program never does.

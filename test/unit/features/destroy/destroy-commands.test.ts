@@ -6,9 +6,9 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { destroyCommands } from '#deploy/features/destroy/destroy-commands.ts';
 import { filledFoldersOf } from '#deploy/planner/world/filled-folders.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import { destroyCommands } from '#deploy/run/destroy-commands.ts';
 
 let top = '';
 let root = '';

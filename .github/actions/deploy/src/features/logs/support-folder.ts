@@ -1,19 +1,14 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { DeployError } from '../base/error.ts';
-import { createLogMasker } from '../base/safe-text/mask-logs.ts';
-import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
-import { historySince, renderHistory } from '../report/history-screen.ts';
-import { renderRunAsPlainText } from '../report/run-log.ts';
-import {
-  type CollectedFile,
-  renderSupportIndex,
-  renderVersions,
-  SUPPORT_INDEX_HEADING,
-} from '../report/support-index.ts';
-import { readClusterHistory } from '../run/cluster-history.ts';
-import type { RunOptions } from '../run/run-state.ts';
+import { DeployError } from '../../base/error.ts';
+import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
+import { renderRunAsPlainText } from '../../report/run-log.ts';
+import type { RunOptions } from '../../run/run-state.ts';
+import { type ClusterCommandInput, dispatchClusterCommand } from '../dispatch.ts';
+import { readClusterHistory } from '../history/cluster-history.ts';
+import { historySince, renderHistory } from '../history/history-screen.ts';
+import { type CollectedFile, renderSupportIndex, renderVersions, SUPPORT_INDEX_HEADING } from './support-index.ts';
 
 const FILES = { index: 'index.txt', status: 'status.txt', versions: 'versions.txt', history: 'history.txt' } as const;
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { historySince, renderHistory } from '#deploy/features/history/history-screen.ts';
+import type { MachineTraces } from '#deploy/features/history/traces.ts';
+import { findUnrecordedEvents } from '#deploy/features/history/unrecorded-events.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import type { MachineTraces } from '#deploy/remote/machine/traces.ts';
 import { auditRecord, changeOfRun, type StoredRecord } from '#deploy/report/audit-record.ts';
-import { historySince, renderHistory } from '#deploy/report/history-screen.ts';
-import { findUnrecordedEvents } from '#deploy/report/unrecorded-events.ts';
-import { cluster, deployed, withContainer, withFrontends, withMachine } from '../planner/plan/worlds.ts';
-import { report } from './sample.ts';
+import { cluster, deployed, withContainer, withFrontends, withMachine } from '../../planner/plan/worlds.ts';
+import { report } from '../../report/sample.ts';
 
 const desired = cluster([{}, {}, {}]);
 const hosts = desired.hosts.map(({ address }) => address);

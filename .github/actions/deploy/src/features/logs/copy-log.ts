@@ -1,5 +1,5 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
-import { type LogQuery, type MeasuredLog, streamLogPart } from '../../remote/machine/read-logs.ts';
+import { type LogQuery, type MeasuredLog, streamLogPart } from './read-logs.ts';
 
 const LINE_BREAK = 0x0a;
 const LONGEST_LINE_MIB = 2;
