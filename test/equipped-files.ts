@@ -23,7 +23,8 @@ export const EQUIPPED_FILES: readonly string[] = [
   // They start many shells.
   'diagnose/probe',
   'planner/conditions/next-boot',
-  'remote/machine/{attached,ending-holder,move-data,observe,scripts,send-image,session,settle}',
+  'remote/machine/{disks/move-data,observation/observe,releases/send-image,scripts,settings/settle}',
+  'remote/machine/session/{attached,ending-holder,session}',
   'scripts/*',
   // It plays hundreds of deploys.
   'planner/plan/ways-out',

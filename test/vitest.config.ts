@@ -102,7 +102,7 @@ export default defineConfig({
         test: {
           name: 'shells',
           include: [
-            'test/unit/remote/machine/{session,observe}.test.ts',
+            'test/unit/remote/machine/{session/session,observation/observe}.test.ts',
             'test/unit/diagnose/probe.test.ts',
             'test/unit/scripts/entrypoints.test.ts',
           ],

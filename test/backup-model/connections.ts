@@ -1,5 +1,5 @@
 import { DeployError } from '#deploy/base/error.ts';
-import { classifySqlError, SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import { classifySqlError, SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import type { Bucket } from './bucket.ts';
 import { Refusal } from './starrocks/catalog.ts';
 import type { Rows, StarRocks } from './starrocks/starrocks.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
-import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
+import { createUserStatements } from '#deploy/remote/starrocks/settings/deploy-user.ts';
 import { DEPLOYER } from '../contract/questions.ts';
 import { must } from '../lab/hardship.ts';
 import { isRecording } from '../lab/real-images.ts';

@@ -9,7 +9,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { editorSchema } from '#compiler/forms/editor-schema.ts';
 import { MANUAL_FOLDER, MANUAL_INDEX_PATH } from '#deploy/features/install/manual.ts';
-import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
+import { createUserStatements } from '#deploy/remote/starrocks/settings/deploy-user.ts';
 import { refreshFrontPicture } from '../browser/front-picture.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';

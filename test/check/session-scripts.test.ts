@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import inventoryScript from '#deploy/remote/machine/inventory.sh';
-import { PROBE_SCRIPT } from '#deploy/remote/machine/probe.ts';
-import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session.ts';
+import inventoryScript from '#deploy/remote/machine/observation/inventory.sh';
+import { PROBE_SCRIPT } from '#deploy/remote/machine/observation/probe.ts';
+import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session/session.ts';
 
 /* The conventions at the top of session.sh. POSIX sh has no local variables, so nothing else notices a breach. */
 
@@ -86,7 +86,7 @@ step() { kept=$anyway; }
 });
 
 it('the operations of a session talk only through arguments, and lose no refusal', () => {
-  const loop = readFileSync('.github/actions/deploy/src/remote/machine/session.sh', 'utf8');
+  const loop = readFileSync('.github/actions/deploy/src/remote/machine/session/session.sh', 'utf8');
   const operations = SESSION_SCRIPT_WITH_ALL_OPERATIONS.replace(loop, '');
   expect(functionsIn(operations)).toHaveLength(all(operations, /^(\w+)\(\) /gm).length);
   expect(breachesIn(operations)).toEqual([]);

@@ -1,5 +1,5 @@
 import { createConnection, type FieldPacket } from 'mysql2/promise';
-import { classifySqlError } from '#deploy/remote/starrocks/sql-failure.ts';
+import { classifySqlError } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { becomes, QUERY_PORT } from '../e2e/cluster.ts';
 import type { LabCluster } from '../e2e/lab-cluster.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';

@@ -1,14 +1,14 @@
 import { healthMetricNames } from '#compiler/health/health-checks.ts';
-import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
+import { beMetricsStatement } from '#deploy/remote/starrocks/nodes/read-metrics.ts';
+import { showPartitionsStatement } from '#deploy/remote/starrocks/replicas/replicas.ts';
+import { sessionStatement } from '#deploy/remote/starrocks/session/session-variables.ts';
+import { createUserStatements } from '#deploy/remote/starrocks/settings/deploy-user.ts';
 import {
   SHOW_GLOBAL_VARIABLES,
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
-} from '#deploy/remote/starrocks/global-variables.ts';
-import { beMetricsStatement } from '#deploy/remote/starrocks/read-metrics.ts';
-import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/read-settings.ts';
-import { showPartitionsStatement } from '#deploy/remote/starrocks/replicas.ts';
-import { sessionStatement } from '#deploy/remote/starrocks/session-variables.ts';
+} from '#deploy/remote/starrocks/settings/global-variables.ts';
+import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/settings/read-settings.ts';
 import { changedBeSettingsStatement, HAS_ADMIN_ROLE_SQL } from '#deploy/remote/starrocks/survey-statements.ts';
 import {
   showOddReplicasStatement,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { replaceLeader } from '#deploy/remote/starrocks/replace-leader.ts';
+import { replaceLeader } from '#deploy/remote/starrocks/nodes/replace-leader.ts';
 import { EDIT_LOG_PORT, QUERY_PORT } from '../e2e/cluster.ts';
 import { type Login, query, type Row } from '../faults/ask.ts';
 import { must } from '../lab/hardship.ts';

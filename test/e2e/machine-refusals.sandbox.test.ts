@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { nullOnDeployError } from '#deploy/base/error.ts';
-import { pendingDataMoves } from '#deploy/planner/world/data-moves.ts';
+import { pendingDataMoves } from '#deploy/planner/world/disks/data-moves.ts';
 import type { MachineOperation } from '#deploy/planner/world/machine-operations.ts';
-import { firstRefusedOperation } from '#deploy/planner/world/machine-refusals.ts';
+import { firstRefusedOperation } from '#deploy/planner/world/machines/machine-refusals.ts';
 import { ClusterMachines, initialObservedState } from '#deploy/run/cluster-machines.ts';
 import { machineOf } from '../unit/planner/plan/worlds.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';

@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 
 /**

@@ -179,8 +179,9 @@ describe('the demo sandbox of `npm start`', () => {
 
   it('hides the StarRocks processes of this machine, which would make a deploy refuse', async () => {
     const [, pattern = ''] =
-      /grep -lE '([^']+)' \/proc/.exec(readFileSync('.github/actions/deploy/src/remote/machine/observe.sh', 'utf8')) ??
-      [];
+      /grep -lE '([^']+)' \/proc/.exec(
+        readFileSync('.github/actions/deploy/src/remote/machine/observation/observe.sh', 'utf8'),
+      ) ?? [];
     const sandbox = await Sandbox.start({ hosts: 1, network, hidesOthers: true });
     const found = async (more: string) =>
       (await sandbox.host(0).run(`echo com.starrocks.StarRocksFE >process; grep -lE '${more}' process`)).stdout;

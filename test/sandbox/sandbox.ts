@@ -18,7 +18,7 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { MACHINE_FIX_PROCESS_NAME } from '#deploy/remote/machine/make-change.ts';
+import { MACHINE_FIX_PROCESS_NAME } from '#deploy/remote/machine/machines/make-change.ts';
 import { buildStandIn, type StandInBundles } from '../stand-in/build.ts';
 import { installClients, installKind } from '../stand-in/install.ts';
 import { makeBare, programsOfChanges } from './bare-machine.ts';

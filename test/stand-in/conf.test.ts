@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { logInToFe } from '#deploy/remote/starrocks/login.ts';
+import { logInToFe } from '#deploy/remote/starrocks/session/login.ts';
 import { bootstrap, leaderOf, type Machine, openSite, type Site, until } from './machine.ts';
 
 let site: Site;

@@ -1,9 +1,9 @@
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { dialTcp } from '#deploy/remote/ssh/tcp.ts';
-import { readGlobalVariables } from '#deploy/remote/starrocks/global-variables.ts';
-import { logInToFe } from '#deploy/remote/starrocks/login.ts';
-import { writingVariables } from '#deploy/remote/starrocks/session-variables.ts';
+import { logInToFe } from '#deploy/remote/starrocks/session/login.ts';
+import { writingVariables } from '#deploy/remote/starrocks/session/session-variables.ts';
+import { readGlobalVariables } from '#deploy/remote/starrocks/settings/global-variables.ts';
 import { bootstrap, type Machine, openSite, type Site } from './machine.ts';
 
 let site: Site;

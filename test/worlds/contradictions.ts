@@ -3,7 +3,7 @@ import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
-import { describeOutageOfRestart } from '#deploy/planner/rules/outage.ts';
+import { describeOutageOfRestart } from '#deploy/planner/rules/restarts/outage.ts';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import {
@@ -14,7 +14,7 @@ import {
   readOnlyView,
 } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
-import { isVoter, majority } from '#deploy/planner/world/member-rows.ts';
+import { isVoter, majority } from '#deploy/planner/world/nodes/member-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 
 /** What each command says of one world. */

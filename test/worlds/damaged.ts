@@ -6,14 +6,17 @@ import {
   type SimulatedClusterState,
   type SimulatedFault,
 } from '#deploy/planner/prove/fault.ts';
-import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
 import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
-import { majority } from '#deploy/planner/world/member-rows.ts';
-import type { FeData, LostFolder } from '#deploy/planner/world/node-data.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import { isProxyOrMonitoringService, isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
-import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/upgrade-overrides.ts';
+import type { FeData, LostFolder } from '#deploy/planner/world/disks/node-data.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
+import { majority } from '#deploy/planner/world/nodes/member-rows.ts';
+import { isProxyOrMonitoringService, isStoragePath, nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
+import type { ClusterStatusRows } from '#deploy/planner/world/nodes/status-rows.ts';
+import {
+  type SettingsOverriddenForUpgrade,
+  UPGRADE_SETTING_NAMES,
+} from '#deploy/planner/world/releases/upgrade-overrides.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import {
   addedAgain,

@@ -9,10 +9,10 @@ import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';
 import { allBackends, buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { leaderRow } from '#deploy/planner/world/member-rows.ts';
+import { leaderRow } from '#deploy/planner/world/nodes/member-rows.ts';
+import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
-import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import { allTabletGroups } from '#deploy/planner/world/replica-map.ts';
+import { allTabletGroups } from '#deploy/planner/world/replicas/replica-map.ts';
 import { type PlannerDecision, stoppedNodes } from '#deploy/planner/world/step.ts';
 import {
   findNodeContainer,

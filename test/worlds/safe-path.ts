@@ -4,8 +4,8 @@ import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { type BackendRow, isBackendAt } from '#deploy/planner/world/nodes/status-rows.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
-import { type BackendRow, isBackendAt } from '#deploy/planner/world/status-rows.ts';
 import { nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { undone } from './undone.ts';
 

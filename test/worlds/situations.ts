@@ -1,6 +1,6 @@
 import type { ParallelStepWave } from '#deploy/planner/plan/plan.ts';
 import { staleFiles } from '#deploy/planner/world/cluster-view.ts';
-import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { Triple } from './triple.ts';
 

@@ -7,12 +7,12 @@ import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { worldAfterHeartbeats, worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
 import { buildView, FULL_DEPLOY, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import {
   operationOutcomes,
   recordOperationInRunProgress,
   worldAfterOperation,
 } from '#deploy/planner/world/operation.ts';
-import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { findNodeContainer, IN_MAINTENANCE, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { emptyMachine, emptyWorld } from '../unit/planner/plan/worlds.ts';
 import { damaged, newDiskUnmounted } from './damaged.ts';

@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
-import { isBackendAt } from '#deploy/planner/world/status-rows.ts';
+import { isBackendAt } from '#deploy/planner/world/nodes/status-rows.ts';
 import { nodeKey, type World } from '#deploy/planner/world/world.ts';
 
 export interface Undone {

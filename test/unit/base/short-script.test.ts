@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { minifyScript } from '#deploy/base/shell-text.ts';
-import observeScript from '#deploy/remote/machine/observe.sh';
-import { SESSION_SCRIPT } from '#deploy/remote/machine/session.ts';
+import observeScript from '#deploy/remote/machine/observation/observe.sh';
+import { SESSION_SCRIPT } from '#deploy/remote/machine/session/session.ts';
 
 it('minifyScript removes indentation, empty lines and comment-only lines', () => {
   expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x;then\necho '#c' # d\nfi\n");

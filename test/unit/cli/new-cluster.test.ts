@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { askForNewCluster, disksPresentOnAllMachines, suggestDataFolder } from '#deploy/cli/new-cluster.ts';
-import { parseNewMachineFacts, suggestedLoginUser } from '#deploy/remote/machine/new-machine.ts';
+import { parseNewMachineFacts, suggestedLoginUser } from '#deploy/remote/machine/observation/new-machine.ts';
 
 const GB = 1e6;
 const answer = (disks: Readonly<Record<string, number>>, more = 'uid 0') =>

@@ -3,7 +3,7 @@ import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/machine-examiner.ts';
 import { desired, examined, wellMachine } from '../planner/conditions/examined.ts';
 import { cluster } from '../planner/plan/worlds.ts';

@@ -3,10 +3,10 @@ import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contr
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
-import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
-import type { ObservedMachine, UnobservedCause } from '#deploy/planner/world/observed-machine.ts';
-import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replica-map.ts';
-import type { FrontendRow } from '#deploy/planner/world/status-rows.ts';
+import type { ObservedMachine, UnobservedCause } from '#deploy/planner/world/machines/observed-machine.ts';
+import { timedOutAnswer } from '#deploy/planner/world/nodes/member-rows.ts';
+import type { FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
+import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replicas/replica-map.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL, FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
 import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';

@@ -3,7 +3,7 @@ import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { diagnoseCluster, diagnoseFromLog } from '#deploy/diagnose/diagnose.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
+import type { ProbeAnswer } from '#deploy/remote/machine/observation/probe.ts';
 import { cluster, deployed, emptyWorld, silent, withContainer } from '../planner/plan/worlds.ts';
 
 /** The end of a real FE's log with `edit_log_type = LOCALLY` in fe.conf. */

@@ -4,7 +4,7 @@ import { evaluatePreflight, probesForPreflightChecks } from '#deploy/diagnose/ma
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
 import { makePlan, type ParallelStepWave } from '#deploy/planner/plan/plan.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
+import type { ProbeAnswer } from '#deploy/remote/machine/observation/probe.ts';
 import { good, wellMachine } from '../planner/conditions/examined.ts';
 import { cluster, deployed, emptyWorld, everything, holding, MOVING, stopped } from '../planner/plan/worlds.ts';
 

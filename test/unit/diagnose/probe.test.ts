@@ -6,7 +6,12 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import { type ProbeAnswer, type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
+import {
+  type ProbeAnswer,
+  type ProbeQuestion,
+  parseProbeAnswer,
+  probeCommand,
+} from '#deploy/remote/machine/observation/probe.ts';
 import { processTable } from '../../process-table.ts';
 import { describeOnMachines, Machine, type Shell } from '../remote/machine/machine.ts';
 

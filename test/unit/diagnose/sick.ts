@@ -2,10 +2,10 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import type { BackendRow, FrontendRow } from '#deploy/planner/world/status-rows.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type { BackendRow, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
+import type { ProbeAnswer } from '#deploy/remote/machine/observation/probe.ts';
 import { cluster, deployed, rowsOf, withMachine } from '../planner/plan/worlds.ts';
 
 export const desired = cluster([{}, {}, {}]);

@@ -2,7 +2,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

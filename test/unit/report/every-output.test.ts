@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import { type NodeStatement, nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
+import { type NodeStatement, nodeStatementText } from '#deploy/remote/starrocks/nodes/node-statements.ts';
 import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { checkAnnotations, checkSummary } from '#deploy/report/check-summary.ts';
 import { problemText } from '#deploy/report/note-renderers.ts';

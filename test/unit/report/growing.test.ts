@@ -4,9 +4,9 @@ import {
   statementsToLowerReplicas,
   statementsToRaiseReplicas,
   tablesBelowDefaultReplicas,
-} from '#deploy/planner/world/replica-counts.ts';
+} from '#deploy/planner/world/replicas/replica-counts.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { splitStatements } from '#deploy/remote/starrocks/split-statements.ts';
+import { splitStatements } from '#deploy/remote/starrocks/session/split-statements.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { availabilityImpactPhrases } from '#deploy/report/phases.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
+import { timedOutAnswer } from '#deploy/planner/world/nodes/member-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { parseBackendRows } from '#deploy/remote/starrocks/rows.ts';
+import { parseBackendRows } from '#deploy/remote/starrocks/session/rows.ts';
 import { machineStates } from '#deploy/report/machine-states.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { cluster, deployed, emptyWorld, stopped } from '../planner/plan/worlds.ts';

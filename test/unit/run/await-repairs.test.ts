@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import { countTabletsIn } from '#deploy/planner/world/replica-map.ts';
+import { countTabletsIn } from '#deploy/planner/world/replicas/replica-map.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { waitForTabletRepairs } from '#deploy/run/tablet-waits.ts';
 import { cluster, deployed, everything, meets, stopped, withUnhealthy } from '../planner/plan/worlds.ts';

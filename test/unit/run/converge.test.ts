@@ -3,7 +3,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { approvalForPlan } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import type { Container } from '#deploy/planner/world/observed-machine.ts';
+import type { Container } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { converge } from '#deploy/run/converge.ts';
 import type { FleetOperations, ProgressCallback } from '#deploy/run/converge-types.ts';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { makeProblem } from '#deploy/base/error.ts';
 import { causeText } from '#deploy/diagnose/diagnosis.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { adviceForAbsentMachine } from '#deploy/planner/world/node-advice.ts';
+import { adviceForAbsentMachine } from '#deploy/planner/world/nodes/node-advice.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { diagnoseRun } from '#deploy/run/probe-machines.ts';
 import { newRunState } from '#deploy/run/run-state.ts';

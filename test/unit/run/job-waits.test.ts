@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
-import { countJobsInMetrics } from '#deploy/remote/starrocks/running-jobs.ts';
+import { countJobsInMetrics } from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import { RunningJobWaiter } from '#deploy/run/waits.ts';
 import { cluster, deployed, everything, meets } from '../planner/plan/worlds.ts';
 

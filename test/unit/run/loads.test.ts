@@ -5,18 +5,18 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { wronglyResumedLoads } from '#deploy/planner/prove/load-invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
-import { loadsRule, WAIT_FOR_LOADS } from '#deploy/planner/rules/loads.ts';
+import { loadsRule, WAIT_FOR_LOADS } from '#deploy/planner/rules/loads/loads.ts';
 import { machineStep } from '#deploy/planner/rules/step-builders.ts';
 import { loadReporterOf, unpausedLoadNotes } from '#deploy/planner/verify/loads.ts';
 import { worldAfterHeartbeats, worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
 import { buildView, FULL_DEPLOY, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { canListLoads, LOAD_KINDS, type LoadJob, withLoadListings } from '#deploy/planner/world/load-jobs.ts';
-import { loadRecordOf, loadRecordText } from '#deploy/planner/world/load-record.ts';
+import { canListLoads, LOAD_KINDS, type LoadJob, withLoadListings } from '#deploy/planner/world/loads/load-jobs.ts';
+import { loadRecordOf, loadRecordText } from '#deploy/planner/world/loads/load-record.ts';
 import { type Operation, recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { PlannerDecision, Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { LOAD_LISTINGS } from '#deploy/remote/starrocks/read-load-jobs.ts';
-import { parseRoutineLoad } from '#deploy/remote/starrocks/routine-load-rows.ts';
+import { LOAD_LISTINGS } from '#deploy/remote/starrocks/loads/read-load-jobs.ts';
+import { parseRoutineLoad } from '#deploy/remote/starrocks/loads/routine-load-rows.ts';
 import { converge } from '#deploy/run/converge.ts';
 import {
   cluster,

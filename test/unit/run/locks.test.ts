@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import type { LockOwner } from '#deploy/planner/world/observed-machine.ts';
+import type { LockOwner } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import { type LockableMachines, lockHosts } from '#deploy/run/locks.ts';

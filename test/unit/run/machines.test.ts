@@ -2,11 +2,11 @@ import { describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { updateClusterRows } from '#deploy/planner/world/build-world.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { MachineSessions } from '#deploy/remote/machine/sessions.ts';
-import { SqlFailure, STARROCKS_ANSWERS } from '#deploy/remote/starrocks/sql-failure.ts';
+import { MachineSessions } from '#deploy/remote/machine/session/sessions.ts';
+import { SqlFailure, STARROCKS_ANSWERS } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { cluster, deployed, withMachine } from '../planner/plan/worlds.ts';
-import { A, accepting, B, recover } from '../planner/rules/recoveries.ts';
+import { A, accepting, B, recover } from '../planner/rules/recovery/recoveries.ts';
 import { problemOf } from '../problem-of.ts';
 import { runOptions } from './run-options.ts';
 

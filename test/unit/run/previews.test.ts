@@ -6,7 +6,7 @@ import type { Verb } from '#deploy/base/verbs.ts';
 import { demoteDeviationsOfServicesLeftOut } from '#deploy/planner/verify/left-out.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { MachineConnections } from '#deploy/remote/machine/connections.ts';
+import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { failsWorkflowJob, isPlanRefused, runResultSentence } from '#deploy/report/verdict.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';

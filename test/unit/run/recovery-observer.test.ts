@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, EMPTY_RUN_PROGRESS } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import type { MachineConnections } from '#deploy/remote/machine/connections.ts';
+import type { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import type { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
 import { RecoveryObserver } from '#deploy/run/recovery-observer.ts';
 import { stopped, withMachine } from '../planner/plan/worlds.ts';
-import { A, B, C, dead, FE, recover, three } from '../planner/rules/recoveries.ts';
+import { A, B, C, dead, FE, recover, three } from '../planner/rules/recovery/recoveries.ts';
 
 function httpServerWith(body: string, requests: string[]): Duplex {
   const stream: Duplex = new Duplex({

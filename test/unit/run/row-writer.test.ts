@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { errorHeadline } from '#deploy/remote/starrocks/sql-failure.ts';
+import { errorHeadline } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import type { TestWriteMethod } from '#deploy/remote/starrocks/write-check-tables.ts';
 import { dropLeftoverTestRows, TestRowWriter } from '#deploy/run/simulate-clients.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';

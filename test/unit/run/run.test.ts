@@ -4,7 +4,7 @@ import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import type { MachineSession } from '#deploy/remote/machine/session.ts';
+import type { MachineSession } from '#deploy/remote/machine/session/session.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { cluster, deployed, meets, withUnhealthy } from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { isContainerDigestCurrent } from '#compiler/emit/kept-digests.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
-import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { side } from '../../planner/review/sides.ts';
 
 const yaml = `cluster: analytics

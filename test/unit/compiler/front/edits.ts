@@ -2,7 +2,7 @@
 import { compile } from '#compiler/compile.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { type KeyChangeImpact, type KeyChangeImpactKind, type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
-import { isProxy } from '#deploy/planner/world/placement.ts';
+import { isProxy } from '#deploy/planner/world/nodes/placement.ts';
 import { nodeKey } from '#deploy/planner/world/world.ts';
 
 /** A mapping that only holds other keys: its own edit is the edits of those. */

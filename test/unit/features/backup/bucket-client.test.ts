@@ -7,8 +7,8 @@ import { DeployError } from '#deploy/base/error.ts';
 import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
 import { uploadByFrontend } from '#deploy/features/backup/starrocks/backup-repository.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
-import { checkStorage } from '#deploy/remote/starrocks/storage-check.ts';
-import type { VolumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
+import { checkStorage } from '#deploy/remote/starrocks/object-storage/storage-check.ts';
+import type { VolumeSettings } from '#deploy/remote/starrocks/object-storage/storage-volume.ts';
 import { type S3Server, startS3 } from '../../../sandbox/s3.ts';
 import { dial } from '../../remote/starrocks/fake-fe.ts';
 

@@ -1,5 +1,5 @@
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { classifySqlError, SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
+import { classifySqlError, SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { whoAmI } from '../../../stand-in/fe/accounts.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
 import { addBackend, type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';

@@ -22,9 +22,9 @@ import {
 } from '#deploy/features/backup/definitions/sql-changes.ts';
 import { readPartitionExpiry, showCreateTable } from '#deploy/features/backup/definitions/tables-and-views.ts';
 import { createViewSqlChange } from '#deploy/features/backup/definitions/views.ts';
-import { readGlobalVariables } from '#deploy/remote/starrocks/global-variables.ts';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
+import { readGlobalVariables } from '#deploy/remote/starrocks/settings/global-variables.ts';
 
 const transcript = (name: string): string[][] =>
   readFileSync(`test/stand-in/transcripts/4.1/backup/${name}.txt`, 'utf8')

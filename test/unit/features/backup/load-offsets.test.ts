@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import type { Answer } from '../../remote/starrocks/fake-fe.ts';
 import { recordedLoadRows } from '../../remote/starrocks/recorded-loads.ts';

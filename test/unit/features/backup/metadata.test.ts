@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { downloadDecrypted, uploadEncrypted } from '#deploy/features/backup/bucket/encrypted-archive.ts';
-import { writeMetadataImage } from '#deploy/remote/machine/metadata-image.ts';
+import { writeMetadataImage } from '#deploy/remote/machine/releases/metadata-image.ts';
 import { shBlock } from '../../../check/examples.ts';
 import {
   bucketFor,

@@ -1,4 +1,4 @@
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { whoAmI } from '../../../stand-in/fe/accounts.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
 import { SqlError } from '../../../stand-in/fe/sql-error.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { waitForRestore } from '#deploy/features/backup/starrocks/restore-job.ts';
-import { ClusterSql } from '#deploy/remote/starrocks/cluster-sql.ts';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import { ClusterSql } from '#deploy/remote/starrocks/session/cluster-sql.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
 
 let follower: FakeFe;

@@ -8,7 +8,7 @@ import {
 import { lostManifestPlaceholder } from '#deploy/features/backup/decide/manifest.ts';
 import { PLACEHOLDER_PARTITION_NAME, readPartitions } from '#deploy/features/backup/starrocks/partitions.ts';
 import { samplePartitionCandidates } from '#deploy/features/backup/starrocks/test-restore-data.ts';
-import type { ClusterSql } from '#deploy/remote/starrocks/cluster-sql.ts';
+import type { ClusterSql } from '#deploy/remote/starrocks/session/cluster-sql.ts';
 
 const part = (id: number, version: number, index = 'orders') => ({
   id,

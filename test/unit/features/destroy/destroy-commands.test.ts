@@ -7,8 +7,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { destroyCommands } from '#deploy/features/destroy/destroy-commands.ts';
-import { filledFoldersOf } from '#deploy/planner/world/filled-folders.ts';
-import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { filledFoldersOf } from '#deploy/planner/world/disks/filled-folders.ts';
+import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 
 let top = '';
 let root = '';

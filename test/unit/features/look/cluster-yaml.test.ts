@@ -2,7 +2,11 @@ import { expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
+import type {
+  InventoryByAddress,
+  MachineInventory,
+  RunningNode,
+} from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
-import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
+import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { impactIfMachineFails, membersByMachine } from '#deploy/report/machine-states.ts';
 import type { MachineFailureImpact } from '#deploy/report/machine-table.ts';

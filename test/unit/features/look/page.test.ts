@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { assessCluster, renderClusterAssessment } from '#deploy/features/look/assessment.ts';
-import type { MachineInventory, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
+import type { MachineInventory, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { textWidth } from '#deploy/report/terminal-text.ts';
 import { tableWith } from '../../planner/plan/worlds.ts';

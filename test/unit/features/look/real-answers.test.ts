@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import type { RunningNode } from '#deploy/remote/machine/inventory-types.ts';
+import type { RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import { parseChangedBeSettings, parseStorageDisks } from '#deploy/remote/starrocks/survey-statements.ts';
 import { transcript } from '../../remote/starrocks/transcript.ts';
 import { cluster, container, node } from './seen.ts';

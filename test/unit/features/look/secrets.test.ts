@@ -4,8 +4,8 @@ import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import { describeSettingChanges } from '#deploy/planner/world/describe-changes.ts';
-import type { RunningNode } from '#deploy/remote/machine/inventory-types.ts';
+import { describeSettingChanges } from '#deploy/planner/world/settings/describe-changes.ts';
+import type { RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, node } from './seen.ts';
 

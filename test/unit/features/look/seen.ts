@@ -1,6 +1,6 @@
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
-import type { BackendRow, FrontendRow } from '#deploy/planner/world/status-rows.ts';
-import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
+import type { BackendRow, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
+import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';
 
 export const frontend = (host: string, more: Partial<FrontendRow> = {}): FrontendRow => ({

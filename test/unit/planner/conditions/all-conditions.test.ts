@@ -13,8 +13,8 @@ import {
 import { MACHINE_CONDITIONS } from '#deploy/planner/conditions/all-conditions.ts';
 import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import { allServicesOf } from '#deploy/planner/world/placement.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import { allServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
 import {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { clockOffsetFromFrontends } from '#deploy/planner/world/clocks.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { clockOffsetFromFrontends } from '#deploy/planner/world/machines/clocks.ts';
 import { reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, withMachine, withoutFrontend, withWrongClock } from '../plan/worlds.ts';
 

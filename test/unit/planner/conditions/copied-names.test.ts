@@ -8,8 +8,8 @@ import { type ConditionResult, evaluateCondition } from '#deploy/planner/conditi
 import { CONTAINER_HOSTS_FILE_IS_CURRENT } from '#deploy/planner/conditions/host-names.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import { reachedMachines, type World } from '#deploy/planner/world/world.ts';
-import { machineFixCommand } from '#deploy/remote/machine/make-change.ts';
-import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
+import { machineFixCommand } from '#deploy/remote/machine/machines/make-change.ts';
+import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/observation/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
 import { cluster, deployed, emptyMachine } from '../plan/worlds.ts';
 

@@ -3,7 +3,7 @@ import { knownValue, unknownWithCause } from '#compiler/contract/known-or-unknow
 import { checkAsJson, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import { currentBootUnitsFact } from '#deploy/planner/conditions/boot-units.ts';
 import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
 const EXTRA_NEEDS = { memory_nodes: '0', machine_files: [{ host: '/srv/a.jar', container: '/opt/a.jar' }] };

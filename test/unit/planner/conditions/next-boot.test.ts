@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { FIREWALL_LETS_MACHINES_IN } from '#deploy/planner/conditions/firewall.ts';
-import { machineFixCommand } from '#deploy/remote/machine/make-change.ts';
-import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
+import { machineFixCommand } from '#deploy/remote/machine/machines/make-change.ts';
+import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/observation/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
 import { examined } from './examined.ts';
 

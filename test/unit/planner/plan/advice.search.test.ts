@@ -6,7 +6,7 @@ import { otherClusterProblems } from '#deploy/planner/conditions/access.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import type { BackendRow, FrontendRow } from '#deploy/planner/world/status-rows.ts';
+import type { BackendRow, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { recipe } from '../../../worlds/recipe.ts';
 import { triple } from '../../../worlds/triple.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
-import { isServing } from '#deploy/planner/world/node-state.ts';
+import { isServing } from '#deploy/planner/world/nodes/node-state.ts';
 import { cluster, deployed, everything, withMachine, withRows } from './worlds.ts';
 
 const desired = cluster([{}, {}, { fe: null }]);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { RecoveryLoss } from '#deploy/planner/rules/recovery-losses.ts';
+import type { RecoveryLoss } from '#deploy/planner/rules/recovery/recovery-losses.ts';
 import { type BadDay, CALM_DAY } from '../../../worlds/operator/bad-days.ts';
 import type { AnnouncedOutages, Confirmation } from '../../../worlds/operator/model/judge.ts';
 import { liveThrough, stageAfter } from '../../../worlds/operator/model/simulated-day.ts';

@@ -5,7 +5,7 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   addedAgain,

@@ -11,10 +11,10 @@ import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import type { TableReplication, TabletGroup, TabletTotals } from '#deploy/planner/world/replica-map.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
+import type { TableReplication, TabletGroup, TabletTotals } from '#deploy/planner/world/replicas/replica-map.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { failuresAmongPostponedChanges, type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { exploreStates, type StateSearchLimits, type StateSearchResult } from '#deploy/planner/prove/prove.ts';
-import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
+import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   addedAgain,

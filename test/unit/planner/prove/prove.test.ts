@@ -7,7 +7,7 @@ import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
 import { newBackendRow, newFrontendRow } from '#deploy/planner/world/build-world.ts';
 import { SQL_RECONCILERS_BY_ACTION } from '#deploy/planner/world/by-sql/reconcilers.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { IPV4_MAPPED_PREFIX } from '#deploy/planner/world/status-rows.ts';
+import { IPV4_MAPPED_PREFIX } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

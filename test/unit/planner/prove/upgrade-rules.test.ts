@@ -5,7 +5,7 @@ import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
-import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
+import { timedOutAnswer } from '#deploy/planner/world/nodes/member-rows.ts';
 import { worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { reviewChange } from '#deploy/planner/review/review.ts';
-import { describeContainerDefinitionChanges } from '#deploy/planner/world/describe-changes.ts';
+import { describeContainerDefinitionChanges } from '#deploy/planner/world/settings/describe-changes.ts';
 import { side, sides, three, yaml } from './sides.ts';
 
 const headline = (before: string, after: string): string =>

@@ -6,7 +6,7 @@ import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { PlannerDecision } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, stopped } from '../plan/worlds.ts';
-import { B, C, FE, three } from './recoveries.ts';
+import { B, C, FE, three } from './recovery/recoveries.ts';
 
 const BE = 'starrocks-be';
 const healthy = deployed(three);

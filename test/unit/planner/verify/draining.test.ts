@@ -3,8 +3,8 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { overdueLoadNotes } from '#deploy/planner/verify/transaction-advice.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import type { DrainFacts, DrainHold, OpenTransaction } from '#deploy/planner/world/drain-facts.ts';
-import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
+import type { ClusterStatusRows } from '#deploy/planner/world/nodes/status-rows.ts';
+import type { DrainFacts, DrainHold, OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { monitoringTableRows } from '#deploy/planner/verify/service-deviations.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import type { Container } from '#deploy/planner/world/observed-machine.ts';
+import type { Container } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, holding, silent, withContainer, withMachine } from '../plan/worlds.ts';
 

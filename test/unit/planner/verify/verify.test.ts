@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { emptyMachine, withTabletTotals } from '../plan/worlds.ts';
 import { beRow, desired, feRow, host, one, rows, three, two, withFe, world } from './cluster.ts';
 

@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
-import { PROBE_SCRIPT } from '#deploy/remote/machine/probe.ts';
-import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session.ts';
+import { PROBE_SCRIPT } from '#deploy/remote/machine/observation/probe.ts';
+import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session/session.ts';
 import { usual } from './usual-commands.ts';
 
 const program = 'shellcheck';
@@ -21,7 +21,7 @@ it('shell scripts for hosts and for containers are found in the repository', () 
 
 it('the session script has a function for each operation on a machine', () => {
   const functions = [...SESSION_SCRIPT_WITH_ALL_OPERATIONS.matchAll(/^do_(\w+)\(\)/gm)].map(([, name]) => name);
-  // remote/starrocks/storage-check.ts carries this one out.
+  // remote/starrocks/object-storage/storage-check.ts carries this one out.
   const kinds = Object.keys(machineOperations).filter(kind => kind !== 'tryVolume');
   expect(functions.sort()).toEqual([...kinds, 'logs', 'record', 'writeBackups', 'writeRestores'].sort());
 });

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { DeployMarker } from '#deploy/planner/world/observed-machine.ts';
+import type { DeployMarker } from '#deploy/planner/world/machines/observed-machine.ts';
 import {
   assertSameRepoAndNewerCommit,
   describeUnmergedDeploy,

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { applyStatement, handLeadershipOver } from '#deploy/remote/starrocks/apply-statement.ts';
 import { sqlAccessToFe } from '#deploy/remote/starrocks/cluster-state.ts';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { countRunningBackups } from '#deploy/remote/starrocks/running-jobs.ts';
-import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import { countRunningBackups } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 
 const running = async (answers: Readonly<Record<string, readonly SqlRow[]>>) => {
   const query = async (statement: string) => {

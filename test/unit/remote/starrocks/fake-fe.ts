@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { connect, type Server as NetServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type Connection, createServer } from 'mysql2';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 
 /** What the FE does with a statement. `cut`: the connection ends. `hang`: silence. */
 export type Answer =

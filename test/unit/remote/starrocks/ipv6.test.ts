@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { isEquivalentSetting } from '#deploy/diagnose/container-differences.ts';
-import { parseResolvedNames, resolveNamesCommand } from '#deploy/remote/machine/connections.ts';
+import { parseResolvedNames, resolveNamesCommand } from '#deploy/remote/machine/session/connections.ts';
 import { addressSequenceForBeMove } from '#deploy/remote/starrocks/apply-statement.ts';
-import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
-import { parseBackendRows } from '#deploy/remote/starrocks/rows.ts';
+import { nodeStatementText } from '#deploy/remote/starrocks/nodes/node-statements.ts';
+import { parseBackendRows } from '#deploy/remote/starrocks/session/rows.ts';
 import { addressRangeText } from '#deploy/report/addresses.ts';
 import { escapeMarkdown } from '#deploy/report/markdown.ts';
 import { mergeSentencesAcrossHosts } from '#deploy/report/note.ts';

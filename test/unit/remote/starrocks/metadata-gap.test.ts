@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { parseJournalEnd } from '#deploy/remote/machine/recovery-reads.ts';
-import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
-import { raiseCounter } from '#deploy/remote/starrocks/id-counters.ts';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import { parseJournalEnd } from '#deploy/remote/machine/recovery/recovery-reads.ts';
+import { raiseCounter } from '#deploy/remote/starrocks/recovery/id-counters.ts';
+import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { readMetadataGap, storedTabletStatement } from '#deploy/remote/starrocks/tablets/metadata-gap.ts';
 
 type Answers = Readonly<Record<string, readonly SqlRow[] | Error>>;

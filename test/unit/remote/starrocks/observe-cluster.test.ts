@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import { Duplex } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
-import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
+import { timedOutAnswer } from '#deploy/planner/world/nodes/member-rows.ts';
 import { type MachineRoute, observeCluster, probeNode } from '#deploy/remote/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
 import { cluster, deployed, withBackends } from '../../planner/plan/worlds.ts';

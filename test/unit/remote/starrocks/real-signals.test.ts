@@ -14,17 +14,17 @@ import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import { healthFindingsOf } from '#deploy/planner/world/health/cluster-health.ts';
 import { shouldListConnections } from '#deploy/planner/world/health/vitals.ts';
-import { isVoter } from '#deploy/planner/world/member-rows.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import { isVoter } from '#deploy/planner/world/nodes/member-rows.ts';
 import type { NodeVitals } from '#deploy/planner/world/world.ts';
-import { parseFeData } from '#deploy/remote/machine/stored-data.ts';
-import { readBlacklist } from '#deploy/remote/starrocks/blacklist.ts';
-import { readOpenTransactions } from '#deploy/remote/starrocks/open-transactions.ts';
-import { parseMetricSamples, readBeMetrics } from '#deploy/remote/starrocks/read-metrics.ts';
-import { parseBackendRows, parseFrontendRows } from '#deploy/remote/starrocks/rows.ts';
-import { countJobsInMetrics, countRunningBackups } from '#deploy/remote/starrocks/running-jobs.ts';
-import { classifySqlError } from '#deploy/remote/starrocks/sql-failure.ts';
-import { readUserConnections } from '#deploy/remote/starrocks/user-connections.ts';
+import { parseFeData } from '#deploy/remote/machine/disks/stored-data.ts';
+import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
+import { countJobsInMetrics, countRunningBackups } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import { readBlacklist } from '#deploy/remote/starrocks/nodes/blacklist.ts';
+import { parseMetricSamples, readBeMetrics } from '#deploy/remote/starrocks/nodes/read-metrics.ts';
+import { readUserConnections } from '#deploy/remote/starrocks/nodes/user-connections.ts';
+import { parseBackendRows, parseFrontendRows } from '#deploy/remote/starrocks/session/rows.ts';
+import { classifySqlError } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { emptyMachine } from '../../planner/plan/worlds.ts';
 import { desired, host, rows, world } from '../../planner/verify/cluster.ts';
 import { recordedConnection, recordedRows, recordedText } from './recorded-troubles.ts';
@@ -102,7 +102,7 @@ const RECORDED = [
 type Test = readonly [file: string, words: string];
 
 const story = (name: string, words: string): Test => [`test/e2e/${name}.lab.test.ts`, words];
-const replicas = (words: string): Test => ['test/unit/remote/starrocks/live-replicas.test.ts', words];
+const replicas = (words: string): Test => ['test/unit/remote/starrocks/replicas/live-replicas.test.ts', words];
 
 /**
  * Health checks that another test provokes. The stories run on real nodes: their signals are facts of a machine, a TLS
@@ -121,7 +121,7 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'no-authentication': story('recover', 'warn no-authentication'),
   'routine-load-paused': story('kafka', 'shop.totals is paused'),
   'materialized-view-stale': [
-    'test/unit/remote/starrocks/load-jobs.test.ts',
+    'test/unit/remote/starrocks/loads/load-jobs.test.ts',
     'a real view that a person has deactivated',
   ],
   'wrong-clock': story('diagnose', 'D_CLOCK'),

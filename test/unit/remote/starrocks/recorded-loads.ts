@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 
 /** Returns the rows with which real StarRocks has answered the first statement in a transcript that begins so. */
 export function recordedLoadRows(file: string, statement = ''): SqlRow[] {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { classifySqlError, SqlFailure, STARROCKS_ANSWERS } from '#deploy/remote/starrocks/sql-failure.ts';
+import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
+import { classifySqlError, SqlFailure, STARROCKS_ANSWERS } from '#deploy/remote/starrocks/session/sql-failure.ts';
 
 const STATES = readFileSync('test/stand-in/transcripts/4.1/troubles.txt', 'utf8')
   .replace(/^# .*\n/gm, '')

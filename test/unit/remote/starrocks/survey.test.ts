@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { SURVEY_LIMITS, surveyCluster } from '#deploy/remote/starrocks/survey.ts';
 import type { SurveyLimits } from '#deploy/remote/starrocks/survey-types.ts';
 import { tableWith } from '../../planner/plan/worlds.ts';

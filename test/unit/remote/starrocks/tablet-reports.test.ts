@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
-import { addLastTabletReportTime } from '#deploy/remote/starrocks/rows.ts';
+import { addLastTabletReportTime } from '#deploy/remote/starrocks/session/rows.ts';
 
 const now = Date.parse('2026-01-01T12:00:30Z');
 const row = (host: string, time: string) => ({

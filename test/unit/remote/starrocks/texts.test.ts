@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { classifySqlError, isTransientFault } from '#deploy/remote/starrocks/sql-failure.ts';
+import { classifySqlError, isTransientFault } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { refusal } from './transcript.ts';
 
 test.each([

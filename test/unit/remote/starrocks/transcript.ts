@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 
 const text = (path: string): string => readFileSync(new URL(`transcripts/${path}`, import.meta.url), 'utf8');
 

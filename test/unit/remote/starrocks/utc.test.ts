@@ -5,7 +5,7 @@ import {
   rowsInUtc,
   type SqlRow,
   zoneOffsetOf,
-} from '#deploy/remote/starrocks/rows.ts';
+} from '#deploy/remote/starrocks/session/rows.ts';
 import { transcript } from './transcript.ts';
 
 const HOUR = 3_600_000;

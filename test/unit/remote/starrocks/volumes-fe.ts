@@ -1,4 +1,4 @@
-import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
+import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
 import { type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';
 import type { Table } from '../../../stand-in/fe/rows.ts';

@@ -11,8 +11,8 @@ import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations, leaderLosesMajority } from '#deploy/planner/prove/invariants.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
-import { OUTAGE_WITHOUT_MAJORITY } from '#deploy/planner/rules/outage.ts';
-import { listLosses, type RecoveryLoss } from '#deploy/planner/rules/recovery-losses.ts';
+import { listLosses, type RecoveryLoss } from '#deploy/planner/rules/recovery/recovery-losses.ts';
+import { OUTAGE_WITHOUT_MAJORITY } from '#deploy/planner/rules/restarts/outage.ts';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { loadReporterOf } from '#deploy/planner/verify/loads.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
@@ -27,10 +27,10 @@ import {
   requestIncludesHost,
 } from '#deploy/planner/world/cluster-view.ts';
 import { whyAnyGateFails } from '#deploy/planner/world/gates/gates.ts';
-import { resumesLoads } from '#deploy/planner/world/load-jobs.ts';
-import { recoveringFrontend } from '#deploy/planner/world/lost-majority.ts';
-import { firstRefusedOperation } from '#deploy/planner/world/machine-refusals.ts';
+import { resumesLoads } from '#deploy/planner/world/loads/load-jobs.ts';
+import { firstRefusedOperation } from '#deploy/planner/world/machines/machine-refusals.ts';
 import { operationOutcomes, recordOperationInRunProgress } from '#deploy/planner/world/operation.ts';
+import { recoveringFrontend } from '#deploy/planner/world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '#deploy/planner/world/refusal.ts';
 import { LOAD_ACTIONS, type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';

@@ -1,9 +1,9 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { ManualTask, RemedyPlace } from '#compiler/health/way-out.ts';
-import { blacklistedIds, withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
 import { EMPTY_FE_DATA, updateFeData } from '#deploy/planner/world/build-world.ts';
-import type { BeData, FeData } from '#deploy/planner/world/node-data.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { BeData, FeData } from '#deploy/planner/world/disks/node-data.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import { blacklistedIds, withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
 import { findNodeContainer, nodeKey, reachedMachines } from '#deploy/planner/world/world.ts';
 import { emptyMachine, machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { damaged } from '../../damaged.ts';

@@ -3,7 +3,7 @@
  * the program, so it shares none of its mistakes.
  */
 
-import type { RecoveryLoss } from '#deploy/planner/rules/recovery-losses.ts';
+import type { RecoveryLoss } from '#deploy/planner/rules/recovery/recovery-losses.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import { Harm } from '../harm.ts';
 import { FRONTEND, type Incident, keyOfRow, type SimulatedCluster } from './cluster.ts';

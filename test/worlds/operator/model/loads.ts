@@ -1,7 +1,7 @@
 import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { parseRoutineLoad, parseStoppedLoads } from '#deploy/remote/starrocks/routine-load-rows.ts';
+import { parseRoutineLoad, parseStoppedLoads } from '#deploy/remote/starrocks/loads/routine-load-rows.ts';
 
 const REASONS = {
   outage: "ErrorReason{errCode = 4, msg='No alive backends'}",

@@ -3,7 +3,6 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
-import { hasReportedTablets, rowsToAbandon } from '#deploy/planner/world/backend-comparison.ts';
 import {
   buildView,
   type ClusterView,
@@ -12,18 +11,19 @@ import {
   type RunRequest,
   readOnlyView,
 } from '#deploy/planner/world/cluster-view.ts';
-import { formerMetadataOf } from '#deploy/planner/world/former-frontends.ts';
-import { recoveringFrontend } from '#deploy/planner/world/lost-majority.ts';
-import { isRunningOrRestarting } from '#deploy/planner/world/node-state.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import { hasNoNodes } from '#deploy/planner/world/placement.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import { formerMetadataOf } from '#deploy/planner/world/nodes/former-frontends.ts';
+import { isRunningOrRestarting } from '#deploy/planner/world/nodes/node-state.ts';
+import { hasNoNodes } from '#deploy/planner/world/nodes/placement.ts';
+import { hasReportedTablets, rowsToAbandon } from '#deploy/planner/world/recovery/backend-comparison.ts';
+import { recoveringFrontend } from '#deploy/planner/world/recovery/lost-majority.ts';
 import {
   canCompareVersions,
   endpointsOutsideRun,
   possibleQuorumWitnesses,
-} from '#deploy/planner/world/recovery-facts.ts';
-import type { RecoveryFacts } from '#deploy/planner/world/recovery-types.ts';
-import { frontendsWithMetadata } from '#deploy/planner/world/surviving-metadata.ts';
+} from '#deploy/planner/world/recovery/recovery-facts.ts';
+import type { RecoveryFacts } from '#deploy/planner/world/recovery/recovery-types.ts';
+import { frontendsWithMetadata } from '#deploy/planner/world/recovery/surviving-metadata.ts';
 import { IN_MAINTENANCE, isNodeResponding, type NodeAnswer, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { queryPortOfDefinition } from '../../declared.ts';

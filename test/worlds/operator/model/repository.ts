@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import type { Remedy } from '#compiler/health/way-out.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
-import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { withDisksLost } from '../../../unit/planner/plan/worlds.ts';
 import { compiledDraft, type Draft, type DraftHost, drafts, withEdits } from '../../declared.ts';
 import { RELEASES, type Recipe } from '../../recipe.ts';

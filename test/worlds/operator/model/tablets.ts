@@ -1,8 +1,8 @@
 import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { TabletTroubles } from '#compiler/health/health-check.ts';
-import { NO_METADATA_GAP } from '#deploy/planner/world/recovery-facts.ts';
-import type { LaggingPartition, MetadataGap } from '#deploy/planner/world/recovery-types.ts';
-import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
+import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
+import { NO_METADATA_GAP } from '#deploy/planner/world/recovery/recovery-facts.ts';
+import type { LaggingPartition, MetadataGap } from '#deploy/planner/world/recovery/recovery-types.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { tabletOn, tableWith, withTables, withTablets } from '../../../unit/planner/plan/worlds.ts';
 

@@ -2,13 +2,13 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { newPasswordEnvName } from '../features/password/change-password.ts';
-import { ROOT_USER } from '../planner/world/placement.ts';
+import { ROOT_USER } from '../planner/world/nodes/placement.ts';
 import { readDeclaredState } from '../remote/repository/declared-state.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { secretWithoutTrailingNewline, variableInUse } from '../remote/repository/secrets.ts';
 import { withStreamsToNodePort } from '../remote/starrocks/cluster-state.ts';
-import { reachableFes } from '../remote/starrocks/leader-session.ts';
-import { authenticateAtFe, isPasswordError } from '../remote/starrocks/login.ts';
+import { reachableFes } from '../remote/starrocks/session/leader-session.ts';
+import { authenticateAtFe, isPasswordError } from '../remote/starrocks/session/login.ts';
 import { canPromptUser, promptForSecret } from './ask.ts';
 import { type ClusterAccessOptions, openSshPoolWithUserKeys, sshTunnelsToFrontends } from './cluster-access.ts';
 

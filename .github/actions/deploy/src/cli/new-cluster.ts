@@ -15,7 +15,7 @@ import {
   type NewMachineFacts,
   parseNewMachineFacts,
   suggestedLoginUser,
-} from '../remote/machine/new-machine.ts';
+} from '../remote/machine/observation/new-machine.ts';
 import { execOnce } from '../remote/ssh/connection-pool.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import type { SshCredentials } from '../remote/ssh/credentials.ts';

@@ -3,7 +3,7 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { FIREWALL_LETS_MACHINES_IN, portsForClients } from '../planner/conditions/firewall.ts';
 import { HAS_ITS_ADDRESS } from '../planner/conditions/network.ts';
-import { KEEPALIVED } from '../planner/world/placement.ts';
+import { KEEPALIVED } from '../planner/world/nodes/placement.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import {
   type AutoFixableCheck,

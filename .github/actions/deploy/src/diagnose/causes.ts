@@ -23,19 +23,19 @@ import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE, DOCKER_IS_RECENT } from '../pl
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
-import { findMisplacedData } from '../planner/world/misplaced-data.ts';
-import { isKeptFromStarting, missingDataDiskOf, missingMountsOf } from '../planner/world/missing-mounts.ts';
-import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/node-advice.ts';
+import { findMisplacedData } from '../planner/world/disks/misplaced-data.ts';
+import { isKeptFromStarting, missingDataDiskOf, missingMountsOf } from '../planner/world/disks/missing-mounts.ts';
+import { findOlderCopy } from '../planner/world/disks/older-copies.ts';
+import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/nodes/node-advice.ts';
 import {
   emptiedStorageFolders,
   isContainerRunning,
   isRunningWithLostData,
   lacksData,
-} from '../planner/world/node-state.ts';
-import { findOlderCopy } from '../planner/world/older-copies.ts';
-import { REPLACE_ADOPTED_CONTAINER } from '../planner/world/overwritten-files.ts';
-import { isComputeService } from '../planner/world/placement.ts';
+} from '../planner/world/nodes/node-state.ts';
+import { isComputeService } from '../planner/world/nodes/placement.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from '../planner/world/refusal.ts';
+import { REPLACE_ADOPTED_CONTAINER } from '../planner/world/settings/overwritten-files.ts';
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';

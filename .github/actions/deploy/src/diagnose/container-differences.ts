@@ -9,9 +9,14 @@ import { isFeDefault } from '#compiler/releases/known-settings.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
-import { heapMib, javaOptionsOf, parseCompiledConf, parseHandWrittenConf } from '../planner/world/conf-values.ts';
-import type { HandMadeContainer } from '../planner/world/observed-machine.ts';
-import { isComputeService, nodeServicesOf } from '../planner/world/placement.ts';
+import type { HandMadeContainer } from '../planner/world/machines/observed-machine.ts';
+import { isComputeService, nodeServicesOf } from '../planner/world/nodes/placement.ts';
+import {
+  heapMib,
+  javaOptionsOf,
+  parseCompiledConf,
+  parseHandWrittenConf,
+} from '../planner/world/settings/conf-values.ts';
 import type { World } from '../planner/world/world.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
 

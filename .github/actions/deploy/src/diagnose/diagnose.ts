@@ -25,33 +25,33 @@ import {
   SSH_FORWARDING_FIX,
   SSH_FORWARDS_PORTS,
 } from '../planner/conditions/network.ts';
-import { cloneProblem } from '../planner/rules/clones.ts';
-import { unfinishedRecoveryProblems } from '../planner/rules/recover-refusals.ts';
-import { findClone } from '../planner/world/cloned-machines.ts';
+import { cloneProblem } from '../planner/rules/machines/clones.ts';
+import { unfinishedRecoveryProblems } from '../planner/rules/recovery/recover-refusals.ts';
 import {
   type ClusterNode,
   type ClusterView,
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
+import { missingDataDiskOf } from '../planner/world/disks/missing-mounts.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
+import { findClone } from '../planner/world/machines/cloned-machines.ts';
+import type { ObservedMachine, UnobservedCause } from '../planner/world/machines/observed-machine.ts';
+import { isMachineSilent, REFUSED_SSH_PORT } from '../planner/world/machines/silent-machine.ts';
+import { memberEndpoint } from '../planner/world/nodes/member-rows.ts';
+import { USE_SUDO } from '../planner/world/nodes/node-advice.ts';
+import { quorumByMachines } from '../planner/world/nodes/quorum.ts';
+import { type UndeclaredMember, undeclaredMembers } from '../planner/world/nodes/unmatched-members.ts';
 import {
   adviceForGoneMachine,
   isMajorityLost,
   lostMajorityProblem,
   recoveringFrontend,
-} from '../planner/world/lost-majority.ts';
-import { memberEndpoint } from '../planner/world/member-rows.ts';
-import { missingDataDiskOf } from '../planner/world/missing-mounts.ts';
-import { USE_SUDO } from '../planner/world/node-advice.ts';
-import type { ObservedMachine, UnobservedCause } from '../planner/world/observed-machine.ts';
-import { quorumByMachines } from '../planner/world/quorum.ts';
+} from '../planner/world/recovery/lost-majority.ts';
+import type { CalledLost } from '../planner/world/recovery/surviving-metadata.ts';
 import type { Refusal } from '../planner/world/refusal.ts';
-import { isMachineSilent, REFUSED_SSH_PORT } from '../planner/world/silent-machine.ts';
-import type { CalledLost } from '../planner/world/surviving-metadata.ts';
-import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
 import type { World } from '../planner/world/world.ts';
-import type { ProbeAnswer } from '../remote/machine/probe.ts';
+import type { ProbeAnswer } from '../remote/machine/observation/probe.ts';
 import { KNOWN_CAUSES, LOGS } from './causes.ts';
 import { adviceOfDiagnosis, asTodo, type Diagnosis } from './diagnosis.ts';
 import { collectNodeEvidence, type NodeEvidence, unhealthyNodes } from './evidence.ts';

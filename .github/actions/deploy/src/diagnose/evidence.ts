@@ -6,10 +6,10 @@ import { shortenText } from '../base/safe-text/visible.ts';
 import type { ConnectResult, MachineCheckInput } from '../planner/conditions/condition.ts';
 import { type Route, routesFrom } from '../planner/conditions/routes.ts';
 import { type ClusterNode, type ClusterView, readOnlyView } from '../planner/world/cluster-view.ts';
-import { isAnswering, lacksData, seemsToServe } from '../planner/world/node-state.ts';
-import { allServicesOf } from '../planner/world/placement.ts';
+import { isAnswering, lacksData, seemsToServe } from '../planner/world/nodes/node-state.ts';
+import { allServicesOf } from '../planner/world/nodes/placement.ts';
 import { isAtConnectionLimit, type World } from '../planner/world/world.ts';
-import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
+import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/observation/probe.ts';
 import { cleanLogLines, linesAfterLastMatch, linesSinceLastSuccessfulStart } from './logs.ts';
 import { routeQuestions } from './machine-checks.ts';
 

@@ -18,12 +18,12 @@ import { type RouteTarget, targetsOfProxiesAndMonitoring } from '../planner/cond
 import { routesFrom } from '../planner/conditions/routes.ts';
 import type { ParallelStepWave } from '../planner/plan/plan.ts';
 import type { Fleet } from '../planner/world/cluster-view.ts';
-import type { ObservedMachine } from '../planner/world/observed-machine.ts';
-import { hasNoNodes } from '../planner/world/placement.ts';
+import { examinedFoldersOf } from '../planner/world/disks/written-folders.ts';
+import type { ObservedMachine } from '../planner/world/machines/observed-machine.ts';
+import { hasNoNodes } from '../planner/world/nodes/placement.ts';
 import { RESTART_ACTIONS, type StepAction } from '../planner/world/step.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
-import { examinedFoldersOf } from '../planner/world/written-folders.ts';
-import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
+import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/observation/probe.ts';
 
 /** The result of one check on one machine. */
 export interface MachineCheck {

@@ -3,8 +3,8 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { LACK_OF_MEMORY, RECENT_EXIT_MS } from '#compiler/health/crash-checks.ts';
 import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
-import { isContainerRunning } from '../planner/world/node-state.ts';
-import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
+import { isContainerRunning } from '../planner/world/nodes/node-state.ts';
+import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/observation/probe.ts';
 import { KNOWN_CAUSES } from './causes.ts';
 import { collectNodeEvidence } from './evidence.ts';
 import { lastLogError, withoutLogPrefix } from './logs.ts';

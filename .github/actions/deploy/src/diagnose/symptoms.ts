@@ -5,11 +5,11 @@ import type { MachineCondition } from '../planner/conditions/condition.ts';
 import { describeSmallDisk } from '../planner/conditions/disks.ts';
 import { parseDockerSpace } from '../planner/conditions/docker.ts';
 import { describeBlockedRoute, isBlockedConnection } from '../planner/conditions/network.ts';
-import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
-import { isContainerRunning } from '../planner/world/node-state.ts';
-import { containerStatePhrase } from '../planner/world/observed-machine.ts';
-import { openedPorts } from '../planner/world/placement.ts';
-import { quorumOf } from '../planner/world/quorum.ts';
+import { containerStatePhrase } from '../planner/world/machines/observed-machine.ts';
+import { isTimedOutAnswer } from '../planner/world/nodes/member-rows.ts';
+import { isContainerRunning } from '../planner/world/nodes/node-state.ts';
+import { openedPorts } from '../planner/world/nodes/placement.ts';
+import { quorumOf } from '../planner/world/nodes/quorum.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import { exitMayBeTransient, firstLogError, lastMatchingLine } from './logs.ts';
 

@@ -5,10 +5,10 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow } from '../planner/world/build-world.ts';
 import { type ClusterNode, isComputeNode, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
-import { isTimedOutAnswer, isVoter } from '../planner/world/member-rows.ts';
-import { quorumOfRows } from '../planner/world/quorum.ts';
-import { tablesWithAtMostReplicas } from '../planner/world/replica-map.ts';
-import type { BackendRow, FrontendRow } from '../planner/world/status-rows.ts';
+import { isTimedOutAnswer, isVoter } from '../planner/world/nodes/member-rows.ts';
+import { quorumOfRows } from '../planner/world/nodes/quorum.ts';
+import type { BackendRow, FrontendRow } from '../planner/world/nodes/status-rows.ts';
+import { tablesWithAtMostReplicas } from '../planner/world/replicas/replica-map.ts';
 import { type ErrorAnswer, errorAnswerOf, type World } from '../planner/world/world.ts';
 import type { ClusterSurvey } from '../remote/starrocks/survey-types.ts';
 import {

@@ -1,6 +1,6 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
-import type { ExpectedMemberChanges, MemberChange } from '../planner/world/member-rows.ts';
+import type { ExpectedMemberChanges, MemberChange } from '../planner/world/nodes/member-rows.ts';
 import { addressRangeText } from './addresses.ts';
 import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type PageSection } from './markdown.ts';
 

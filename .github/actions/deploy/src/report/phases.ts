@@ -3,7 +3,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import { expectedSeconds } from '../planner/plan/timeline.ts';
-import { isProxyOrMonitoringService, nodeNounOf } from '../planner/world/placement.ts';
+import { isProxyOrMonitoringService, nodeNounOf } from '../planner/world/nodes/placement.ts';
 import { type Step, type StepAction, stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
 import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type PageSection } from './markdown.ts';

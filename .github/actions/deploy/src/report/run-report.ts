@@ -7,7 +7,7 @@ import type { TimelineBar } from '../planner/plan/timeline.ts';
 import type { NewestBackups } from '../planner/verify/backups.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
-import type { ExpectedMemberChanges } from '../planner/world/member-rows.ts';
+import type { ExpectedMemberChanges } from '../planner/world/nodes/member-rows.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { ItemResult } from './item-result.ts';
 import type { MachineState } from './machine-table.ts';

@@ -7,7 +7,7 @@ import { buildView, type ClusterView, initialRunProgress, type RunRequest } from
 import type { MachineOperation } from '../planner/world/machine-operations.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
-import { feFolderOnHost } from '../remote/machine/requests.ts';
+import { feFolderOnHost } from '../remote/machine/session/requests.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import { RolloutCounter } from '../report/rollout-counter.ts';
 import type { ClusterMachines } from './cluster-machines.ts';

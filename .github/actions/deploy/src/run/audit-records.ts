@@ -3,7 +3,7 @@ import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.
 import { redactData } from '../base/safe-text/redact.ts';
 import { type RunRequest, requestIncludesHost } from '../planner/world/cluster-view.ts';
 import type { World } from '../planner/world/world.ts';
-import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/history.ts';
+import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/records/history.ts';
 import { gitOutput } from '../remote/repository/git-history.ts';
 import { auditRecord, runKey, type StoredRecord, unwrittenRecordWarnings } from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';

@@ -4,16 +4,16 @@ import {
   type ProbeKind,
   type ProbeStatementKind,
 } from '../planner/verify/interruption.ts';
+import { isProxyOrMonitoringService } from '../planner/world/nodes/placement.ts';
 import { type Operation, serviceStoppedBy } from '../planner/world/operation.ts';
-import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
 import type { ClientEndpoint } from '../remote/starrocks/live/probes.ts';
-import { authenticateAtFe, isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
 import { BACKEND_PROBE_SQL, FE_PROBE_SQL, LEADER_PROBE_SQL } from '../remote/starrocks/probe-statements.ts';
-import { connectToFirstReachable } from '../remote/starrocks/retry.ts';
-import { ANSWERED_BY_LEADER } from '../remote/starrocks/session-variables.ts';
-import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
-import { SqlSession } from '../remote/starrocks/sql-session.ts';
+import { authenticateAtFe, isPasswordError, logInToFe } from '../remote/starrocks/session/login.ts';
+import { connectToFirstReachable } from '../remote/starrocks/session/retry.ts';
+import { ANSWERED_BY_LEADER } from '../remote/starrocks/session/session-variables.ts';
+import { errorHeadline } from '../remote/starrocks/session/sql-failure.ts';
+import { SqlSession } from '../remote/starrocks/session/sql-session.ts';
 import { ClientSession, type FrontendConnectionSettings, STATEMENT_INTERVAL_MS } from './client-session.ts';
 import { type FleetOperations, wrapFleet } from './converge-types.ts';
 

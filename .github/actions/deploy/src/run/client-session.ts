@@ -1,10 +1,10 @@
 import type { Duplex } from 'node:stream';
-import type { SqlConnection } from '../remote/starrocks/client.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
-import { FeChoice } from '../remote/starrocks/fe-choice.ts';
-import type { SqlAccount } from '../remote/starrocks/login.ts';
-import { writingVariables } from '../remote/starrocks/session-variables.ts';
-import { SqlSession } from '../remote/starrocks/sql-session.ts';
+import type { SqlConnection } from '../remote/starrocks/session/client.ts';
+import { FeChoice } from '../remote/starrocks/session/fe-choice.ts';
+import type { SqlAccount } from '../remote/starrocks/session/login.ts';
+import { writingVariables } from '../remote/starrocks/session/session-variables.ts';
+import { SqlSession } from '../remote/starrocks/session/sql-session.ts';
 
 export interface FrontendConnectionSettings extends SqlAccount {
   readonly frontends: readonly MachineRoute[];

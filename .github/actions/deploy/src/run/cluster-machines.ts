@@ -3,8 +3,7 @@ import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/know
 import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { needsReplicaPlaces, planNeedsReplicas } from '../planner/plan/replica-needs.ts';
-import { describeReusedIds, RAISE_BY_HAND, refusedCountersProblem } from '../planner/rules/recovery-losses.ts';
-import { hasUnreadOrAutomaticBlacklists } from '../planner/world/blacklists.ts';
+import { describeReusedIds, RAISE_BY_HAND, refusedCountersProblem } from '../planner/rules/recovery/recovery-losses.ts';
 import { type SetSettingsStatement, worldAfterSettingsChange } from '../planner/world/by-sql/settings.ts';
 import {
   buildView,
@@ -13,27 +12,32 @@ import {
   FULL_DEPLOY,
   type RunRequest,
 } from '../planner/world/cluster-view.ts';
-import type { LoadKind } from '../planner/world/load-jobs.ts';
+import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
+import { hasUnreadOrAutomaticBlacklists } from '../planner/world/nodes/blacklists.ts';
+import { servicePlacementsOf } from '../planner/world/nodes/placement.ts';
+import type { ClusterStatusRows } from '../planner/world/nodes/status-rows.ts';
 import type { Operation } from '../planner/world/operation.ts';
-import { servicePlacementsOf } from '../planner/world/placement.ts';
-import type { IdCounter } from '../planner/world/recovery-types.ts';
-import { qualifiedTableName } from '../planner/world/replica-map.ts';
-import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';
+import type { IdCounter } from '../planner/world/recovery/recovery-types.ts';
+import { qualifiedTableName } from '../planner/world/replicas/replica-map.ts';
+import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/settings/setting-drift.ts';
 import type { SqlStatement } from '../planner/world/sql-operations.ts';
-import type { ClusterStatusRows } from '../planner/world/status-rows.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
-import { MachineConnections } from '../remote/machine/connections.ts';
-import { NodeSecrets } from '../remote/machine/node-secrets.ts';
-import type { MachineSession } from '../remote/machine/session.ts';
-import { type ClusterLock, MachineSessions } from '../remote/machine/sessions.ts';
+import { MachineConnections } from '../remote/machine/session/connections.ts';
+import type { MachineSession } from '../remote/machine/session/session.ts';
+import { type ClusterLock, MachineSessions } from '../remote/machine/session/sessions.ts';
+import { NodeSecrets } from '../remote/machine/settings/node-secrets.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
 import type { RunProvenance } from '../remote/repository/provenance.ts';
 import type { SshLoginOptions } from '../remote/ssh/login.ts';
 import { hasBePortChanged } from '../remote/starrocks/live/probes.ts';
 import { LiveCluster } from '../remote/starrocks/live-cluster.ts';
-import { sqlAccountOf } from '../remote/starrocks/login.ts';
-import { bareStarRocksErrorText, isErrorOfStarRocks, isTransientFailure } from '../remote/starrocks/sql-failure.ts';
-import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
+import { volumeSettings } from '../remote/starrocks/object-storage/storage-volume.ts';
+import { sqlAccountOf } from '../remote/starrocks/session/login.ts';
+import {
+  bareStarRocksErrorText,
+  isErrorOfStarRocks,
+  isTransientFailure,
+} from '../remote/starrocks/session/sql-failure.ts';
 import type { FleetOperations, ObservationScope } from './converge-types.ts';
 import { RecoveryObserver } from './recovery-observer.ts';
 

@@ -2,7 +2,7 @@ import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
 import type { Approval } from '../planner/plan/approval.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
-import type { LoadKind } from '../planner/world/load-jobs.ts';
+import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';

@@ -6,7 +6,7 @@ import type { Problem } from '../base/error.ts';
 import { decideNext } from '../planner/plan/next.ts';
 import { dependsOnReplicas } from '../planner/plan/replica-needs.ts';
 import { timeoutProblem } from '../planner/plan/timeout.ts';
-import { loadKindsToList, WAIT_FOR_LOADS } from '../planner/rules/loads.ts';
+import { loadKindsToList, WAIT_FOR_LOADS } from '../planner/rules/loads/loads.ts';
 import {
   allBackends,
   buildView,
@@ -15,7 +15,7 @@ import {
   type MutableRunProgress,
   type RunRequest,
 } from '../planner/world/cluster-view.ts';
-import type { LoadKind } from '../planner/world/load-jobs.ts';
+import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
 import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';

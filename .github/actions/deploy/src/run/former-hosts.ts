@@ -1,10 +1,10 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { serversWithUnknownHostKey } from '../diagnose/host-keys.ts';
 import { readOnlyView } from '../planner/world/cluster-view.ts';
-import { factsOfFormerMachines } from '../planner/world/former-frontends.ts';
-import { hasFrontend, mayStillBeMember } from '../planner/world/frontends-to-ask.ts';
 import { whyFoundingIsForbidden } from '../planner/world/gates/founding.ts';
-import { formerAddress } from '../planner/world/moved-machines.ts';
+import { formerAddress } from '../planner/world/machines/moved-machines.ts';
+import { factsOfFormerMachines } from '../planner/world/nodes/former-frontends.ts';
+import { hasFrontend, mayStillBeMember } from '../planner/world/nodes/frontends-to-ask.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
 import { findRemovedHosts } from '../remote/repository/removed-hosts.ts';
 import { type ClusterMachines, clusterMachinesForHosts } from './cluster-machines.ts';

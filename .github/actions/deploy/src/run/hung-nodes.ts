@@ -10,7 +10,7 @@ import {
   requestIncludesHost,
   requestIncludesService,
 } from '../planner/world/cluster-view.ts';
-import { isContainerRunning } from '../planner/world/node-state.ts';
+import { isContainerRunning } from '../planner/world/nodes/node-state.ts';
 import { placeOfNode } from '../planner/world/refusal.ts';
 import type { World } from '../planner/world/world.ts';
 

@@ -5,12 +5,12 @@ import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unk
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError, type Problem } from '../base/error.ts';
 import type { Plan } from '../planner/plan/plan.ts';
-import { feHostsOfLock, whyClusterCannotBeLocked } from '../planner/world/lock-majority.ts';
-import { majority } from '../planner/world/member-rows.ts';
-import type { LockOwner, ObservedMachine } from '../planner/world/observed-machine.ts';
+import { feHostsOfLock, whyClusterCannotBeLocked } from '../planner/world/machines/lock-majority.ts';
+import type { LockOwner, ObservedMachine } from '../planner/world/machines/observed-machine.ts';
+import { majority } from '../planner/world/nodes/member-rows.ts';
 import type { World } from '../planner/world/world.ts';
-import type { MachineSession } from '../remote/machine/session.ts';
-import type { ClusterLock } from '../remote/machine/sessions.ts';
+import type { MachineSession } from '../remote/machine/session/session.ts';
+import type { ClusterLock } from '../remote/machine/session/sessions.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';

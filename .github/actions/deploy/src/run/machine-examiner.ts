@@ -6,10 +6,10 @@ import { UNREACHABLE_FROM_PEERS_PROBE_NAME } from '../planner/conditions/firewal
 import { formatSelfResolvedIps, SELF_RESOLVED_IPS_PROBE_NAME } from '../planner/conditions/host-names.ts';
 import { blockedRoutes } from '../planner/conditions/network.ts';
 import type { Fleet } from '../planner/world/cluster-view.ts';
-import type { ObservedMachine } from '../planner/world/observed-machine.ts';
+import type { ObservedMachine } from '../planner/world/machines/observed-machine.ts';
 import { reachedMachines } from '../planner/world/world.ts';
-import { machineFixCommand } from '../remote/machine/make-change.ts';
-import { parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
+import { machineFixCommand } from '../remote/machine/machines/make-change.ts';
+import { parseProbeAnswer, probeCommand } from '../remote/machine/observation/probe.ts';
 import { commandRecord, unwrittenRecordWarnings } from '../report/audit-record.ts';
 import type { AuditRecord } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';

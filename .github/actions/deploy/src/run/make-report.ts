@@ -13,7 +13,7 @@ import { availabilityImpactPerWave } from '../planner/plan/impact.ts';
 import { makePlan } from '../planner/plan/plan.ts';
 import { expectedSecondsIn, planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
-import { requestedStops } from '../planner/rules/repair.ts';
+import { requestedStops } from '../planner/rules/nodes/repair.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { monitoringTableRows, proxyTableRows } from '../planner/verify/service-deviations.ts';
 import {
@@ -23,8 +23,8 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
-import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/member-rows.ts';
-import { statementsToRaiseReplicas, tablesBelowDefaultReplicas } from '../planner/world/replica-counts.ts';
+import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/nodes/member-rows.ts';
+import { statementsToRaiseReplicas, tablesBelowDefaultReplicas } from '../planner/world/replicas/replica-counts.ts';
 import { failuresAmongPostponedChanges, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';

@@ -7,7 +7,7 @@ import { splitList } from '../base/split-list.ts';
 import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb, type VerbInput } from '../base/verbs.ts';
 import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
-import { allServicesOf, isProxyOrMonitoringService } from '../planner/world/placement.ts';
+import { allServicesOf, isProxyOrMonitoringService } from '../planner/world/nodes/placement.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { assertGeneratedIsFresh } from '../remote/repository/check-generated.ts';
 import { readDeclaredState } from '../remote/repository/declared-state.ts';

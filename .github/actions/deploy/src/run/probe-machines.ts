@@ -11,7 +11,12 @@ import type { Deviation } from '../planner/verify/deviation.ts';
 import { readOnlyView } from '../planner/world/cluster-view.ts';
 import { RESTART_ACTIONS } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
-import { type ProbeAnswer, type ProbeQuestion, parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
+import {
+  type ProbeAnswer,
+  type ProbeQuestion,
+  parseProbeAnswer,
+  probeCommand,
+} from '../remote/machine/observation/probe.ts';
 import type { FetchedLog } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';

@@ -1,14 +1,21 @@
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../base/error.ts';
-import { backendsWithComparison, hasReportedTablets, rowsToAbandon } from '../planner/world/backend-comparison.ts';
 import { type ClusterNode, type ClusterView, type FeNode, isComputeNode } from '../planner/world/cluster-view.ts';
-import { recoveringFrontend } from '../planner/world/lost-majority.ts';
-import { isRunningOrRestarting } from '../planner/world/node-state.ts';
-import { canCompareVersions, endpointsOutsideRun, possibleQuorumWitnesses } from '../planner/world/recovery-facts.ts';
-import type { MetadataGap, Outsider, RecoveryFacts } from '../planner/world/recovery-types.ts';
-import type { FrontendRow } from '../planner/world/status-rows.ts';
-import { frontendsWithMetadata } from '../planner/world/surviving-metadata.ts';
-import type { MachineConnections } from '../remote/machine/connections.ts';
+import { isRunningOrRestarting } from '../planner/world/nodes/node-state.ts';
+import type { FrontendRow } from '../planner/world/nodes/status-rows.ts';
+import {
+  backendsWithComparison,
+  hasReportedTablets,
+  rowsToAbandon,
+} from '../planner/world/recovery/backend-comparison.ts';
+import { recoveringFrontend } from '../planner/world/recovery/lost-majority.ts';
+import {
+  canCompareVersions,
+  endpointsOutsideRun,
+  possibleQuorumWitnesses,
+} from '../planner/world/recovery/recovery-facts.ts';
+import type { MetadataGap, Outsider, RecoveryFacts } from '../planner/world/recovery/recovery-types.ts';
+import { frontendsWithMetadata } from '../planner/world/recovery/surviving-metadata.ts';
 import {
   clusterTokenCommand,
   journalEndCommand,
@@ -16,12 +23,13 @@ import {
   parseJournalEnd,
   parseStoredTablets,
   storedTabletsCommand,
-} from '../remote/machine/recovery-reads.ts';
+} from '../remote/machine/recovery/recovery-reads.ts';
+import type { MachineConnections } from '../remote/machine/session/connections.ts';
 import type { ExecResult } from '../remote/ssh/connection.ts';
-import { readOwnRole } from '../remote/starrocks/fe-role.ts';
 import type { LiveCluster } from '../remote/starrocks/live-cluster.ts';
-import { findOutsiders } from '../remote/starrocks/outside-nodes.ts';
-import { errorMessageWithoutPeriod } from '../remote/starrocks/sql-failure.ts';
+import { readOwnRole } from '../remote/starrocks/nodes/fe-role.ts';
+import { findOutsiders } from '../remote/starrocks/nodes/outside-nodes.ts';
+import { errorMessageWithoutPeriod } from '../remote/starrocks/session/sql-failure.ts';
 
 /** A lost machine answers nothing, so this is how long each look before the reset waits. */
 const LOST_MACHINE_LIMIT_MS = 5000;

@@ -8,9 +8,9 @@ import {
   adviceForOutdatedSecrets,
   bucketKeyVariables,
   describeOutdatedSecrets,
-} from '../planner/world/outdated-secrets.ts';
+} from '../planner/world/settings/outdated-secrets.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
-import { declaredSecretsOf, readSecretsFiles, type SecretChanges } from '../remote/machine/node-secrets.ts';
+import { declaredSecretsOf, readSecretsFiles, type SecretChanges } from '../remote/machine/settings/node-secrets.ts';
 import { outdatedApprovalProblem } from './approval.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunSecrets } from './run-state.ts';

@@ -3,11 +3,11 @@ import { makeProblem, type Problem } from '../base/error.ts';
 import type { WriteProbeRowCounts } from '../planner/verify/interruption.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
-import type { SqlConnection } from '../remote/starrocks/client.ts';
-import { FeChoice } from '../remote/starrocks/fe-choice.ts';
-import { sqlAccountOf } from '../remote/starrocks/login.ts';
-import { streamLoad } from '../remote/starrocks/node-http.ts';
-import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
+import { streamLoad } from '../remote/starrocks/nodes/node-http.ts';
+import type { SqlConnection } from '../remote/starrocks/session/client.ts';
+import { FeChoice } from '../remote/starrocks/session/fe-choice.ts';
+import { sqlAccountOf } from '../remote/starrocks/session/login.ts';
+import { errorHeadline } from '../remote/starrocks/session/sql-failure.ts';
 import {
   countWrittenRows,
   hasWriteCheckDatabase,

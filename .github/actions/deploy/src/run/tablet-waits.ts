@@ -3,7 +3,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { countBackendsAcceptingTablets } from '../planner/world/cluster-model.ts';
 import { buildView, type ClusterView, initialRunProgress, isComputeNode } from '../planner/world/cluster-view.ts';
-import { type ReplicaMap, tablesOfGroups } from '../planner/world/replica-map.ts';
+import { type ReplicaMap, tablesOfGroups } from '../planner/world/replicas/replica-map.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ConvergeOptions } from './converge-types.ts';

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nullOnDeployError } from '../base/error.ts';
-import { type TaskRecordFile, writeTaskRecord } from '../remote/machine/history.ts';
+import { type TaskRecordFile, writeTaskRecord } from '../remote/machine/records/history.ts';
 import type { StreamingConnection } from '../remote/ssh/connection.ts';
 import { runKey } from '../report/audit-record.ts';
 import type { AuditRecord } from '../report/run-report.ts';

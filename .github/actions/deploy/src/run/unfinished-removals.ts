@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
+import { isProxyOrMonitoringService } from '../planner/world/nodes/placement.ts';
 import { findReachedMachine } from '../planner/world/world.ts';
 import type { RunState } from './run-state.ts';
 

@@ -2,8 +2,8 @@ import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { type Advice, anyOf, manualWay } from '#compiler/health/way-out.ts';
 import type { DeployError, Problem } from '../base/error.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
-import { adviceForGoneMachine } from '../planner/world/lost-majority.ts';
-import { isMachineSilent } from '../planner/world/silent-machine.ts';
+import { isMachineSilent } from '../planner/world/machines/silent-machine.ts';
+import { adviceForGoneMachine } from '../planner/world/recovery/lost-majority.ts';
 
 /**
  * Returns why machines could not be observed, with several unknown host keys as one problem.

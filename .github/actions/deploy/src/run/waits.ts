@@ -14,13 +14,13 @@ import {
   type ClusterView,
   holdsNoTablets,
 } from '../planner/world/cluster-view.ts';
-import { DIAGNOSE } from '../planner/world/node-advice.ts';
-import { isDown } from '../planner/world/node-state.ts';
-import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
+import { DIAGNOSE } from '../planner/world/nodes/node-advice.ts';
+import { isDown } from '../planner/world/nodes/node-state.ts';
+import { isProxyOrMonitoringService } from '../planner/world/nodes/placement.ts';
 import type { Refusal } from '../planner/world/refusal.ts';
 import { type PlannerDecision, type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
-import type { RunningJobs } from '../remote/starrocks/running-jobs.ts';
+import type { RunningJobs } from '../remote/starrocks/loads/running-jobs.ts';
 import type { ConvergeOptions, FleetOperations } from './converge-types.ts';
 
 /** The interval at which machines are observed during a wait. */

@@ -2,7 +2,7 @@ import { DeployError, type Problem } from '../base/error.ts';
 import { unapprovedSteps } from '../planner/plan/approval.ts';
 import { whyStepMustNotStart } from '../planner/plan/refuse-step.ts';
 import type { ClusterView, MutableRunProgress } from '../planner/world/cluster-view.ts';
-import { reportedStartTime } from '../planner/world/member-rows.ts';
+import { reportedStartTime } from '../planner/world/nodes/member-rows.ts';
 import {
   isRepeatable,
   type Operation,

@@ -10,7 +10,7 @@ import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { userOwnedStarterFiles } from '../../features/install/owner-files.ts';
 import { PRETTIER_IGNORE } from '../../features/install/prettier-ignore.ts';
 import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
-import { proxyEndpointOf } from '../../planner/world/virtual-ip.ts';
+import { proxyEndpointOf } from '../../planner/world/machines/virtual-ip.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';

@@ -19,7 +19,7 @@ import { outdatedWorkflows } from '../../features/install/outdated-workflows.ts'
 import { gitHubSecretsOf, readOurWorkflows } from '../../features/install/workflow-secrets.ts';
 import type { CheckLevel } from '../../planner/conditions/condition.ts';
 import { describeDataFolders } from '../../planner/review/headline.ts';
-import { ROOT_USER } from '../../planner/world/placement.ts';
+import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import { environmentOfCluster } from '../../remote/github/environments.ts';
 import { gitUrlHost, gitUrlRepository } from '../../remote/github/server.ts';
 import { assertGeneratedIsFresh, readDeclaredCluster } from '../../remote/repository/check-generated.ts';

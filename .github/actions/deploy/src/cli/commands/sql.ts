@@ -7,20 +7,20 @@ import { describeCharacter } from '#compiler/source/file-characters.ts';
 import { lineNumberAt } from '#compiler/source/node.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
-import { ROOT_USER } from '../../planner/world/placement.ts';
+import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { variableInUse } from '../../remote/repository/secrets.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { dialTcp } from '../../remote/ssh/tcp.ts';
-import { type SqlValue, StatementError } from '../../remote/starrocks/client.ts';
-import { type FeAddressesAndConnector, LeaderSession } from '../../remote/starrocks/leader-session.ts';
+import { type SqlValue, StatementError } from '../../remote/starrocks/session/client.ts';
+import { type FeAddressesAndConnector, LeaderSession } from '../../remote/starrocks/session/leader-session.ts';
 import {
   findBareCharacter,
   findUnclosedQuoteOrComment,
   splitStatements,
   sqlTokens,
   type UserSqlStatement,
-} from '../../remote/starrocks/split-statements.ts';
+} from '../../remote/starrocks/session/split-statements.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '../../report/sql-result.ts';
 import {

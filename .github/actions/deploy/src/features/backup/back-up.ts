@@ -1,6 +1,6 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
-import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
+import { isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { RunOptions } from '../../run/run-state.ts';

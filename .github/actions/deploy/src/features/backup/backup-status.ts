@@ -11,7 +11,7 @@ import {
   unreadableBucketDeviation,
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
-import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
+import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
 import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
 import { BackupBucket } from './bucket/backup-bucket.ts';

@@ -2,8 +2,8 @@ import {
   adviceForOutdatedSecrets,
   bucketKeyVariables,
   describeOutdatedSecrets,
-} from '../../planner/world/outdated-secrets.ts';
-import { readStorageVolume } from '../../remote/starrocks/storage-volume.ts';
+} from '../../planner/world/settings/outdated-secrets.ts';
+import { readStorageVolume } from '../../remote/starrocks/object-storage/storage-volume.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
 import { type Backup, backupName, utcMinuteText } from './decide/manifest.ts';

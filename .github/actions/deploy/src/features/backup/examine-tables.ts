@@ -1,4 +1,4 @@
-import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
+import { SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './bucket/snapshot-info.ts';
 import { checkBackupFilesAfterRestore } from './check-backups.ts';

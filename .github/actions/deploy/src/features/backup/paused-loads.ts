@@ -2,7 +2,7 @@
 import { makePlan } from '../../planner/plan/plan.ts';
 import { type LoadReport, reportHaltedLoads, unpausedLoadNotes } from '../../planner/verify/loads.ts';
 import { ONLY_LOADS, type RunRequest } from '../../planner/world/cluster-view.ts';
-import { withLoadListings } from '../../planner/world/load-jobs.ts';
+import { withLoadListings } from '../../planner/world/loads/load-jobs.ts';
 import type { World } from '../../planner/world/world.ts';
 import type { StepReport } from '../../report/run-report.ts';
 import type { ClusterMachines } from '../../run/cluster-machines.ts';

@@ -1,6 +1,6 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
-import { countRunningBackups, isJobRunning } from '../../remote/starrocks/running-jobs.ts';
+import { countRunningBackups, isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { filesOfResumableBackups } from './bucket/unfinished-backup.ts';

@@ -1,7 +1,7 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { sqlName } from '../../base/sql-name.ts';
 import { listDatabases, readExistingTables } from '../../remote/starrocks/databases.ts';
-import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
 import { decideSwap, notSwappedError, type SwapDecision, swapTableNames } from './decide/decide-swap.ts';

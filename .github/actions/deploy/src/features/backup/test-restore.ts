@@ -1,7 +1,7 @@
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
-import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { RunOptions } from '../../run/run-state.ts';

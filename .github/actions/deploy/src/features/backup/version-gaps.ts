@@ -4,7 +4,7 @@
  * of that load, and publishes no later one. RestoreJob.java resets the counter only where it overwrites a partition.
  */
 import { groupBy } from '../../base/group-by.ts';
-import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
+import { SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import { setVersionStatement } from '../../remote/starrocks/tablets/metadata-gap.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RestorePlan } from './decide/restore-plan.ts';

@@ -2,9 +2,9 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { BOOT_FILES, BOOT_UNITS } from '../../planner/conditions/boot-units.ts';
-import { type FilledFolder, filledFoldersOf } from '../../planner/world/filled-folders.ts';
-import { nodeServicesOf } from '../../planner/world/placement.ts';
-import { isInDeployDir } from '../../planner/world/written-folders.ts';
+import { type FilledFolder, filledFoldersOf } from '../../planner/world/disks/filled-folders.ts';
+import { isInDeployDir } from '../../planner/world/disks/written-folders.ts';
+import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
 import { selectHostsByAddress } from '../../run/chosen-hosts.ts';
 
 /**

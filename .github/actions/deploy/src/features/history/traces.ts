@@ -1,10 +1,10 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
-import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
-import type { MachineConnections } from '../../remote/machine/connections.ts';
-import { bootTimeMs } from '../../remote/machine/exits.ts';
-import { logFolderOf } from '../../remote/machine/log-folder.ts';
+import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
+import { bootTimeMs } from '../../remote/machine/nodes/exits.ts';
+import { logFolderOf } from '../../remote/machine/observation/log-folder.ts';
+import type { MachineConnections } from '../../remote/machine/session/connections.ts';
 import script from './traces.sh';
 
 /** An FE has logged a change of one of its settings (`config`), or a SET GLOBAL (`variable`). */

@@ -4,7 +4,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { runStreamedCommand } from '../../remote/machine/attached.ts';
+import { runStreamedCommand } from '../../remote/machine/session/attached.ts';
 import type { StreamingConnection } from '../../remote/ssh/connection.ts';
 import script from './read-logs.sh';
 

@@ -4,8 +4,8 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { compareReleases, RELEASE_SERIES, seriesOf, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
-import { leaderRow } from '../../planner/world/member-rows.ts';
-import type { InventoryByAddress, RunningNode } from '../../remote/machine/inventory-types.ts';
+import { leaderRow } from '../../planner/world/nodes/member-rows.ts';
+import type { InventoryByAddress, RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import {

@@ -8,9 +8,9 @@ import { holdsSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts
 import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
 import type { HostYamlInput, SharedDataYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import { DeployError } from '../../base/error.ts';
-import { leaderRow, renameHostSql } from '../../planner/world/member-rows.ts';
-import type { FrontendRow } from '../../planner/world/status-rows.ts';
-import type { InventoryByAddress, MachineInventory } from '../../remote/machine/inventory-types.ts';
+import { leaderRow, renameHostSql } from '../../planner/world/nodes/member-rows.ts';
+import type { FrontendRow } from '../../planner/world/nodes/status-rows.ts';
+import type { InventoryByAddress, MachineInventory } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { hostsByRelease, membersByMachine } from '../../report/machine-states.ts';

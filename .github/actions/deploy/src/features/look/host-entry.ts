@@ -3,7 +3,7 @@ import { containerConfFolder, isAllowedFileMount } from '#compiler/rules/contain
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import type { HostYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import type { InventoryContainer } from '../../remote/machine/inventory-types.ts';
+import type { InventoryContainer } from '../../remote/machine/observation/inventory-types.ts';
 import type { HostImportContext } from './import-context.ts';
 import { DEFAULT_DEPLOY_DIR, importedBeSettings, importedCnSettings, importedFeSettings } from './node-entries.ts';
 

@@ -1,6 +1,10 @@
-import { parseHandWrittenConf } from '../../planner/world/conf-values.ts';
-import { hostPathOf } from '../../remote/machine/docker-inspect.ts';
-import type { InventoryContainer, MachineInventory, RunningNode } from '../../remote/machine/inventory-types.ts';
+import { parseHandWrittenConf } from '../../planner/world/settings/conf-values.ts';
+import { hostPathOf } from '../../remote/machine/nodes/docker-inspect.ts';
+import type {
+  InventoryContainer,
+  MachineInventory,
+  RunningNode,
+} from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import type { MachineMembers } from '../../report/machine-states.ts';
 

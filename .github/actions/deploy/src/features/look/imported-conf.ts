@@ -4,8 +4,8 @@ import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
 import { secretProperties } from '#compiler/rules/secret-detection.ts';
 import { isStorageKey } from '#compiler/rules/storage-conf.ts';
 import { extraJvmOptions } from '../../diagnose/container-differences.ts';
-import { heapMib, parseCompiledConf } from '../../planner/world/conf-values.ts';
-import type { RunningNode } from '../../remote/machine/inventory-types.ts';
+import { heapMib, parseCompiledConf } from '../../planner/world/settings/conf-values.ts';
+import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { parseRunningNodeConf } from './import-context.ts';
 

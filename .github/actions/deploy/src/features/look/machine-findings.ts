@@ -2,8 +2,12 @@ import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { HUGE_PAGES_FILE } from '../../planner/conditions/hardware-and-kernel.ts';
-import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
-import type { InventoryByAddress, MachineInventory, RunningNode } from '../../remote/machine/inventory-types.ts';
+import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/settings/conf-values.ts';
+import type {
+  InventoryByAddress,
+  MachineInventory,
+  RunningNode,
+} from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import {

@@ -16,9 +16,9 @@ import type {
   StorageFolderYamlInput,
 } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { toConfSyntax } from '../../planner/world/conf-values.ts';
-import type { BackendRow } from '../../planner/world/status-rows.ts';
-import type { RunningNode } from '../../remote/machine/inventory-types.ts';
+import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
+import { toConfSyntax } from '../../planner/world/settings/conf-values.ts';
+import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
 import { containerPathToHostPath, type HostImportContext, parseRunningNodeConf } from './import-context.ts';
 import { confEntriesForClusterYaml, importedJvmOptions } from './imported-conf.ts';

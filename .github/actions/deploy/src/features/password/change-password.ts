@@ -1,8 +1,8 @@
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
-import { ROOT_USER } from '../../planner/world/placement.ts';
-import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
+import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
+import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDeclaredState } from '../../remote/repository/declared-state.ts';
 import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
@@ -12,8 +12,8 @@ import {
   observeCluster,
   sqlAccessToFe,
 } from '../../remote/starrocks/cluster-state.ts';
-import { LOST_PASSWORD_HINT } from '../../remote/starrocks/login.ts';
-import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
+import { LOST_PASSWORD_HINT } from '../../remote/starrocks/session/login.ts';
+import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/session/retry.ts';
 import { auditRecord } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { awaitRecord } from '../../run/audit-records.ts';

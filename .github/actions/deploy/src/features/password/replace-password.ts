@@ -1,16 +1,21 @@
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
-import type { SqlConnection } from '../../remote/starrocks/client.ts';
 import { type FeQueryOptions, type MachineRoute, withStreamsToNodePort } from '../../remote/starrocks/cluster-state.ts';
-import { type FeConnectionSettings, isPasswordError, logInToFe, setPassword } from '../../remote/starrocks/login.ts';
+import type { SqlConnection } from '../../remote/starrocks/session/client.ts';
+import {
+  type FeConnectionSettings,
+  isPasswordError,
+  logInToFe,
+  setPassword,
+} from '../../remote/starrocks/session/login.ts';
 import {
   LEADER_ELECTION_RETRY_POLICY,
   RETRY_SENTINEL,
   type RetryPolicy,
   withRetries,
-} from '../../remote/starrocks/retry.ts';
-import { errorMessageWithoutPeriod } from '../../remote/starrocks/sql-failure.ts';
+} from '../../remote/starrocks/session/retry.ts';
+import { errorMessageWithoutPeriod } from '../../remote/starrocks/session/sql-failure.ts';
 
 /** Everything that is needed to log in to one FE, except the password. */
 type AccessWithoutPassword = Omit<FeConnectionSettings, 'password'>;

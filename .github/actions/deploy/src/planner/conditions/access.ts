@@ -3,9 +3,9 @@ import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { Problem } from '../../base/error.ts';
 import { sudoersLine, userAsYaml } from '../../base/user-name-text.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
-import { hasNoNodes } from '../world/placement.ts';
-import { deployMarkerOfOtherCluster } from '../world/unmatched-members.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
+import { hasNoNodes } from '../world/nodes/placement.ts';
+import { deployMarkerOfOtherCluster } from '../world/nodes/unmatched-members.ts';
 import { reachedMachines, type World } from '../world/world.ts';
 import { blockingConditionProblems, evaluateCondition, type MachineCondition } from './condition.ts';
 

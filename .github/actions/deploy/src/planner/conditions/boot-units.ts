@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { BE_STOP_SECONDS, FE_STOP_SECONDS } from '#compiler/emit/conf.ts';
-import { examinedFoldersOf } from '../world/written-folders.ts';
+import { examinedFoldersOf } from '../world/disks/written-folders.ts';
 import script from './boot-nodes.sh';
 import { conditionFromShellProbes, type MachineChange, runCommandChange } from './condition.ts';
 

@@ -5,8 +5,8 @@ import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { type Advice, type ManualTask, manualWay } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import type { Fleet } from '../world/cluster-view.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
-import { hasNoNodes } from '../world/placement.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
+import { hasNoNodes } from '../world/nodes/placement.ts';
 import { machineProblem, type Refusal } from '../world/refusal.ts';
 
 /** The result of an attempt to connect. */

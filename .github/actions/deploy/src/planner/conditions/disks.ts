@@ -3,12 +3,12 @@ import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { META_DISK } from '#compiler/health/frontend-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { unreadNodeFacts } from '#compiler/health/health-checks.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
+import { pendingDataMoves } from '../world/disks/data-moves.ts';
+import { describeUnmountedFolders, missingMountsOf, PUT_FILE_THERE } from '../world/disks/missing-mounts.ts';
+import { examinedFoldersOf, outerStateCopiesOf, writtenFoldersOf } from '../world/disks/written-folders.ts';
 import { dataDisksOf } from '../world/health/health-facts.ts';
-import { describeUnmountedFolders, missingMountsOf, PUT_FILE_THERE } from '../world/missing-mounts.ts';
-import type { Disk } from '../world/observed-machine.ts';
-import { isComputeService, nodeServicesOf } from '../world/placement.ts';
-import { examinedFoldersOf, outerStateCopiesOf, writtenFoldersOf } from '../world/written-folders.ts';
+import type { Disk } from '../world/machines/observed-machine.ts';
+import { isComputeService, nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,
   conditionFromShellProbes,

@@ -1,7 +1,7 @@
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
-import { allServicesOf, nodeServicesOf } from '../world/placement.ts';
+import { allServicesOf, nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,
   type ConditionFix,

@@ -1,7 +1,7 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { listeningNodesOf, neededPorts } from '#compiler/ports/connections.ts';
-import { openedPorts } from '../world/placement.ts';
+import { openedPorts } from '../world/nodes/placement.ts';
 import {
   automaticFix,
   conditionFromShellProbes,

@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { nodeServicesOf } from '../world/placement.ts';
+import { nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,
   type ConditionFix,

@@ -1,7 +1,7 @@
 import { compareAddresses, isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { allServicesOf } from '../world/placement.ts';
+import { allServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,
   conditionFromShellProbes,

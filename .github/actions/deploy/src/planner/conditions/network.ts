@@ -3,8 +3,8 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { Fleet } from '../world/cluster-view.ts';
-import { hasNoNodes, KEEPALIVED } from '../world/placement.ts';
-import { virtualIpOf } from '../world/virtual-ip.ts';
+import { virtualIpOf } from '../world/machines/virtual-ip.ts';
+import { hasNoNodes, KEEPALIVED } from '../world/nodes/placement.ts';
 import {
   automaticFix,
   type ConditionFix,

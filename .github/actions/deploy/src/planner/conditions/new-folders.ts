@@ -1,17 +1,17 @@
 /** Conditions of the folders that a deploy is about to use for the first time. */
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
-import { nodeServicesOf } from '../world/placement.ts';
+import { pendingDataMoves } from '../world/disks/data-moves.ts';
 import {
   examinedFoldersOf,
   isInDeployDir,
   isOnRootDiskUnasked,
   newFoldersOf,
   type WrittenFolder,
-} from '../world/written-folders.ts';
+} from '../world/disks/written-folders.ts';
+import { nodeServicesOf } from '../world/nodes/placement.ts';
 import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';
 
-/** Leaves out the targets of moves: rules/move-data.ts refuses those that hold other files. */
+/** Leaves out the targets of moves: rules/disks/move-data.ts refuses those that hold other files. */
 function addedFolders({ host, machine }: MachineCheckInput): WrittenFolder[] {
   const moves = nodeServicesOf(host).flatMap(service => pendingDataMoves(service, machine));
   return newFoldersOf(host, machine).filter(folder => moves.every(({ newFolder }) => newFolder !== folder.host));

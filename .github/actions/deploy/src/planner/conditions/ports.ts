@@ -1,7 +1,7 @@
 import type { AuxiliaryService, BeService, ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import type { ObservedMachine, PortListener } from '../world/observed-machine.ts';
-import { allServicesOf, openedPorts, portsOfHost } from '../world/placement.ts';
+import type { ObservedMachine, PortListener } from '../world/machines/observed-machine.ts';
+import { allServicesOf, openedPorts, portsOfHost } from '../world/nodes/placement.ts';
 import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';
 import { readSysctlCommand, sysctlFix } from './hardware-and-kernel.ts';
 

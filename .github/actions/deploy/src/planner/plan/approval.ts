@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { allServicesOf } from '../world/placement.ts';
+import { allServicesOf } from '../world/nodes/placement.ts';
 import { LOAD_ACTIONS, type Step, type StepAction } from '../world/step.ts';
 
 /** An action that a run may take on a service. Its timing and the definition that it replaces need no approval. */

@@ -2,8 +2,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { whyCannotBlacklist } from '../rules/blacklist.ts';
-import { blacklistOfFrontend } from '../world/blacklists.ts';
+import { whyCannotBlacklist } from '../rules/restarts/blacklist.ts';
 import {
   allBackends,
   allFrontends,
@@ -16,12 +15,13 @@ import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';
 import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
 import { maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { memoize } from '../world/memoize.ts';
-import { isDown, isDownOrDead, isServing } from '../world/node-state.ts';
+import { blacklistOfFrontend } from '../world/nodes/blacklists.ts';
+import { isDown, isDownOrDead, isServing } from '../world/nodes/node-state.ts';
+import { nodeNounOf } from '../world/nodes/placement.ts';
+import { type Quorum, quorumOf } from '../world/nodes/quorum.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
-import { nodeNounOf } from '../world/placement.ts';
-import { type Quorum, quorumOf } from '../world/quorum.ts';
-import { tablesBelowDefaultReplicas } from '../world/replica-counts.ts';
-import { replicasToKeepUp, tablesWithAtMostReplicas } from '../world/replica-map.ts';
+import { tablesBelowDefaultReplicas } from '../world/replicas/replica-counts.ts';
+import { replicasToKeepUp, tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import type { ParallelStepWave, Plan } from './plan.ts';

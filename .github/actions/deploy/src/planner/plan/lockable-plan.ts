@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { RunRequest } from '../world/cluster-view.ts';
-import { whyClusterCannotBeLocked } from '../world/lock-majority.ts';
+import { whyClusterCannotBeLocked } from '../world/machines/lock-majority.ts';
 import type { World } from '../world/world.ts';
 import { makePlan, type Plan } from './plan.ts';
 

@@ -1,19 +1,36 @@
 import type { PlannerIntent } from '../../base/verbs.ts';
+import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
+import {
+  acceptLossOfBackendDisksRule,
+  awaitReportsOfEmptiedBackendsRule,
+  stopBackendThatLostDataRule,
+} from '../rules/disks/lost-disks.ts';
+import { copyBackendDataRule, renameOldDataFoldersRule } from '../rules/disks/move-data.ts';
+import { claimFoldersRule } from '../rules/disks/wrong-data.ts';
+import { loadsRule } from '../rules/loads/loads.ts';
+import { updateBackendAddressesRule } from '../rules/machines/new-address.ts';
+import { uploadFilesAndPullImagesRule } from '../rules/machines/prepare.ts';
+import {
+  markMachinesForRebootRule,
+  markRebootsDoneRule,
+  rebootNextMachineRule,
+  refuseRebootRule,
+  startRebootedBackendsRule,
+  startRebootedFrontendsRule,
+} from '../rules/machines/reboot.ts';
 import {
   adoptContainersRule,
   refuseAdoptingMismatchedContainersRule,
   restoreOverwrittenFilesRule,
-} from '../rules/adopt.ts';
-import { unblacklistAfterFailureRule, unblacklistHealthyBackendsRule } from '../rules/blacklist.ts';
-import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
-import { restartOneFullFrontendRule } from '../rules/full-frontends.ts';
+} from '../rules/nodes/adopt.ts';
+import { restartOneFullFrontendRule } from '../rules/nodes/full-frontends.ts';
 import {
   addBackendsRule,
   addNodesRule,
   moveAsideDroppedFeMetadataRule,
   moveAsideUnusableMetadataRule,
   registerFrontendsRule,
-} from '../rules/join.ts';
+} from '../rules/nodes/join.ts';
 import {
   awaitLeaderIfBalancingOffRule,
   awaitLeaderIfFrontendRunsRule,
@@ -22,7 +39,7 @@ import {
   coldStartFollowersRule,
   moveAsideFailedBootstrapMetadataRule,
   refuseIfMetadataMajorityLostRule,
-} from '../rules/leader.ts';
+} from '../rules/nodes/leader.ts';
 import {
   awaitDrainsRule,
   cancelDrainsRule,
@@ -35,35 +52,8 @@ import {
   removeFrontendsRule,
   removeLeftoverContainersRule,
   replaceLostBackendsRule,
-} from '../rules/leave.ts';
-import { loadsRule } from '../rules/loads.ts';
-import {
-  acceptLossOfBackendDisksRule,
-  awaitReportsOfEmptiedBackendsRule,
-  stopBackendThatLostDataRule,
-} from '../rules/lost-disks.ts';
-import { refuseMissingContainersRule, refuseQuorumWithoutContainersRule } from '../rules/missing-containers.ts';
-import { copyBackendDataRule, renameOldDataFoldersRule } from '../rules/move-data.ts';
-import { updateBackendAddressesRule } from '../rules/new-address.ts';
-import { uploadFilesAndPullImagesRule } from '../rules/prepare.ts';
-import {
-  awaitProxiesAndMonitoringRule,
-  awaitProxiesRule,
-  removeUndeclaredProxiesAndMonitoringRule,
-  startProxiesAndMonitoringRule,
-  updateFilesOnNodelessMachinesRule,
-} from '../rules/proxies-and-monitoring.ts';
-import {
-  markMachinesForRebootRule,
-  markRebootsDoneRule,
-  rebootNextMachineRule,
-  refuseRebootRule,
-  startRebootedBackendsRule,
-  startRebootedFrontendsRule,
-} from '../rules/reboot.ts';
-import { recoverRule } from '../rules/recover.ts';
-import { refusalsOfRun } from '../rules/refusals.ts';
-import { awaitCopiedTabletsRule, refuseRejoinRule, rejoinNodeRule } from '../rules/rejoin.ts';
+} from '../rules/nodes/leave.ts';
+import { refuseMissingContainersRule, refuseQuorumWithoutContainersRule } from '../rules/nodes/missing-containers.ts';
 import {
   dropUndeclaredMembersRule,
   refuseNodesRegisteredByHostNameRule,
@@ -71,14 +61,7 @@ import {
   startExistingBeContainersRule,
   startExistingFeContainersRule,
   stopSelectedNodesRule,
-} from '../rules/repair.ts';
-import {
-  drainBackendsBlockingRestartsRule,
-  restartFrontendsBeforeRemovingOneRule,
-  restartSelectedNodesRule,
-  rollingRestartRule,
-} from '../rules/rolling-restart.ts';
-import { firstDecisionOfRules, postponeChanges, type Rule, refuseIfAnyProblems } from '../rules/rule.ts';
+} from '../rules/nodes/repair.ts';
 import {
   awaitBackendsRule,
   awaitFirstHeartbeatsRule,
@@ -88,13 +71,22 @@ import {
   startBackendsThatAreDownRule,
   startFrontendsThatAreDownRule,
   startNodesOfOtherReleaseRule,
-} from '../rules/start-nodes.ts';
-import { withGuardedStops } from '../rules/stop-gates.ts';
+} from '../rules/nodes/start-nodes.ts';
+import {
+  awaitProxiesAndMonitoringRule,
+  awaitProxiesRule,
+  removeUndeclaredProxiesAndMonitoringRule,
+  startProxiesAndMonitoringRule,
+  updateFilesOnNodelessMachinesRule,
+} from '../rules/proxies-and-monitoring.ts';
+import { recoverRule } from '../rules/recovery/recover.ts';
+import { awaitCopiedTabletsRule, refuseRejoinRule, rejoinNodeRule } from '../rules/recovery/rejoin.ts';
 import {
   clearUncomparedBackendsRule,
   refuseUncomparedBackendsRule,
   updateRecordOfUncomparedBackendsRule,
-} from '../rules/uncompared-backends.ts';
+} from '../rules/recovery/uncompared-backends.ts';
+import { refusalsOfRun } from '../rules/refusals.ts';
 import {
   changeReleaseOfCrashingFollowerRule,
   checkpointMetadataAfterDowngradeRule,
@@ -103,7 +95,15 @@ import {
   restoreBalancingRule,
   saveBalancingSettingsRule,
   suspendBalancingRule,
-} from '../rules/upgrade.ts';
+} from '../rules/releases/upgrade.ts';
+import { unblacklistAfterFailureRule, unblacklistHealthyBackendsRule } from '../rules/restarts/blacklist.ts';
+import {
+  drainBackendsBlockingRestartsRule,
+  restartFrontendsBeforeRemovingOneRule,
+  restartSelectedNodesRule,
+  rollingRestartRule,
+} from '../rules/restarts/rolling-restart.ts';
+import { firstDecisionOfRules, postponeChanges, type Rule, refuseIfAnyProblems } from '../rules/rule.ts';
 import {
   applyMemoryLimitsRule,
   postponeUnfixableSettingDriftRule,
@@ -112,10 +112,10 @@ import {
   saveFrontendPeerListsRule,
   skipDuringReleaseChange,
   sqlReconcileRule,
-} from '../rules/without-restart.ts';
-import { claimFoldersRule } from '../rules/wrong-data.ts';
+} from '../rules/settings/without-restart.ts';
+import { withGuardedStops } from '../rules/stop-gates.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
-import { movedNodes } from '../world/moved-machines.ts';
+import { movedNodes } from '../world/machines/moved-machines.ts';
 import type { Refusal } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 

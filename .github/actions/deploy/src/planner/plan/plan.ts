@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { isChangeUntried } from '../rules/backend-waves.ts';
-import { unblacklistWaveAfterSteps } from '../rules/blacklist.ts';
 import { withoutBlockedParts } from '../rules/blocked-parts.ts';
-import { WAIT_FOR_LOADS } from '../rules/loads.ts';
-import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/lost-disks.ts';
-import { restartNextBackends } from '../rules/rolling-restart.ts';
-import { needsCanaryBackend, restartWithDeclaredVersion } from '../rules/upgrade.ts';
-import { mustWaitForFreedMemory } from '../rules/without-restart.ts';
+import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/disks/lost-disks.ts';
+import { WAIT_FOR_LOADS } from '../rules/loads/loads.ts';
+import { needsCanaryBackend, restartWithDeclaredVersion } from '../rules/releases/upgrade.ts';
+import { isChangeUntried } from '../rules/restarts/backend-waves.ts';
+import { unblacklistWaveAfterSteps } from '../rules/restarts/blacklist.ts';
+import { restartNextBackends } from '../rules/restarts/rolling-restart.ts';
+import { mustWaitForFreedMemory } from '../rules/settings/without-restart.ts';
 import { withHealthyContainers, worldAfterHeartbeats, worldAfterWait } from '../world/cluster-model.ts';
 import {
   type BeNode,
@@ -18,15 +18,15 @@ import {
   needsNewContainerDefinition,
   type RunRequest,
 } from '../world/cluster-view.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
+import { pendingDataMoves } from '../world/disks/data-moves.ts';
 import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
-import { firstRefusedOperation } from '../world/machine-refusals.ts';
-import { isServing } from '../world/node-state.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
+import { firstRefusedOperation } from '../world/machines/machine-refusals.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
+import { isServing } from '../world/nodes/node-state.ts';
+import { allServicesOf } from '../world/nodes/placement.ts';
+import type { BackendRow } from '../world/nodes/status-rows.ts';
 import { type Operation, worldAfterOperation, worldAfterOperations } from '../world/operation.ts';
-import { allServicesOf } from '../world/placement.ts';
 import type { Refusal } from '../world/refusal.ts';
-import type { BackendRow } from '../world/status-rows.ts';
 import {
   asFailingPostponedChange,
   failuresAmongPostponedChanges,

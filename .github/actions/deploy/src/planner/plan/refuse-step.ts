@@ -1,6 +1,6 @@
 import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
-import { ALLOW_OUTAGE } from '../rules/outage.ts';
+import { ALLOW_OUTAGE } from '../rules/restarts/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { whyAnyGateFails } from '../world/gates/gates.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';

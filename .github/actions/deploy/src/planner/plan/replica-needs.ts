@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { backendToRejoin } from '../rules/rejoin.ts';
-import { pendingVersionChange } from '../rules/release-turns.ts';
+import { backendToRejoin } from '../rules/recovery/rejoin.ts';
+import { pendingVersionChange } from '../rules/releases/release-turns.ts';
 import {
   allBackends,
   type BeNode,
@@ -9,12 +9,12 @@ import {
   isComputeNode,
   needsNewContainerDefinition,
 } from '../world/cluster-view.ts';
-import { mountedDataCopies } from '../world/data-moves.ts';
+import { mountedDataCopies } from '../world/disks/data-moves.ts';
 import { maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
-import { hasTabletsToDrain } from '../world/member-rows.ts';
-import { lacksData } from '../world/node-state.ts';
-import { FLAWLESS_REPLICAS } from '../world/replica-map.ts';
-import type { ClusterStatusRows } from '../world/status-rows.ts';
+import { hasTabletsToDrain } from '../world/nodes/member-rows.ts';
+import { lacksData } from '../world/nodes/node-state.ts';
+import type { ClusterStatusRows } from '../world/nodes/status-rows.ts';
+import { FLAWLESS_REPLICAS } from '../world/replicas/replica-map.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { decideNext } from './next.ts';
 

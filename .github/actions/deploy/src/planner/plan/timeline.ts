@@ -1,6 +1,6 @@
 import { nodeKindOfService } from '#compiler/emit/kept-digests.ts';
-import { catalogLoadSeconds } from '../world/catalog-size.ts';
 import type { Operation } from '../world/operation.ts';
+import { catalogLoadSeconds } from '../world/replicas/catalog-size.ts';
 import { RESTART_ACTIONS, type Step, type StepAction } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import type { ParallelStepWave } from './plan.ts';

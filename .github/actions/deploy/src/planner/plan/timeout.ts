@@ -1,9 +1,9 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, way, yamlKey } from '#compiler/health/way-out.ts';
-import { ALLOW_OUTAGE } from '../rules/outage.ts';
+import { ALLOW_OUTAGE } from '../rules/restarts/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
-import { adviceForFailedElection } from '../world/lost-majority.ts';
-import { DIAGNOSE } from '../world/node-advice.ts';
+import { DIAGNOSE } from '../world/nodes/node-advice.ts';
+import { adviceForFailedElection } from '../world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 

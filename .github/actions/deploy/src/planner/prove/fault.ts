@@ -4,9 +4,9 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import { updateFeData, updateMachine, withNewLeader } from '../world/build-world.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { withStoppedContainer } from '../world/machine-operations.ts';
-import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
-import type { BackendRow, FrontendRow } from '../world/status-rows.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/nodes/member-rows.ts';
+import type { BackendRow, FrontendRow } from '../world/nodes/status-rows.ts';
 import { nodeKey, type World } from '../world/world.ts';
 
 /** A failure between two steps that nobody causes on purpose. */

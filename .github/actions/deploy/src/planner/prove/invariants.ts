@@ -1,12 +1,12 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
+import { type FeData, hasMetadataOfDroppedFe } from '../world/disks/node-data.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
-import { isTimedOutAnswer, majority, missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
-import { type FeData, hasMetadataOfDroppedFe } from '../world/node-data.ts';
+import { isTimedOutAnswer, majority, missesHeartbeats, newestHeartbeat } from '../world/nodes/member-rows.ts';
+import { isProxyOrMonitoringService, nodeHostAndPort, servicePlacementsOf } from '../world/nodes/placement.ts';
+import { type BackendRow, type FrontendRow, isBackendAt } from '../world/nodes/status-rows.ts';
 import { type Operation, serviceStoppedBy, worldAfterOperation } from '../world/operation.ts';
-import { isProxyOrMonitoringService, nodeHostAndPort, servicePlacementsOf } from '../world/placement.ts';
-import { type BackendRow, type FrontendRow, isBackendAt } from '../world/status-rows.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import { errorAnswerOf, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';

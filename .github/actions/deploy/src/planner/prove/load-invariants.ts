@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { isSameLoad, listedLoads } from '../world/load-jobs.ts';
-import { loadRecordOf } from '../world/load-record.ts';
+import { isSameLoad, listedLoads } from '../world/loads/load-jobs.ts';
+import { loadRecordOf } from '../world/loads/load-record.ts';
 import type { Operation } from '../world/operation.ts';
 import type { World } from '../world/world.ts';
 

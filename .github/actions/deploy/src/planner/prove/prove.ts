@@ -12,8 +12,8 @@ import {
   type RunProgress,
   type RunRequest,
 } from '../world/cluster-view.ts';
+import { servicePlacementsOf } from '../world/nodes/placement.ts';
 import { operationOutcomes, operationText, recordOperationInRunProgress } from '../world/operation.ts';
-import { servicePlacementsOf } from '../world/placement.ts';
 import { type PlannerDecision, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import {

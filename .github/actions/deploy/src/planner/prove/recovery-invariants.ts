@@ -1,6 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { Step } from '../world/step.ts';

@@ -1,11 +1,11 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import type { RunProgress } from '../world/cluster-view.ts';
-import { listedLoads } from '../world/load-jobs.ts';
-import { loadRecordOf } from '../world/load-record.ts';
-import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/status-rows.ts';
+import { listedLoads } from '../world/loads/load-jobs.ts';
+import { loadRecordOf } from '../world/loads/load-record.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/nodes/member-rows.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/nodes/status-rows.ts';
 import type { World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 

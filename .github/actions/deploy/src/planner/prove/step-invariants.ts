@@ -1,16 +1,16 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, releaseOfImage, seriesOf } from '#compiler/releases/release-table.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
-import { mayFrontendBeMember } from '../world/member-state.ts';
-import type { Container, ObservedMachine } from '../world/observed-machine.ts';
-import type { Operation } from '../world/operation.ts';
+import type { Container, ObservedMachine } from '../world/machines/observed-machine.ts';
+import { mayFrontendBeMember } from '../world/nodes/member-state.ts';
 import {
   isProxyOrMonitoringService,
   nodeHostAndPort,
   type ServicePlacement,
   servicePlacementsOf,
-} from '../world/placement.ts';
-import { type BackendRow, isBackendAt } from '../world/status-rows.ts';
+} from '../world/nodes/placement.ts';
+import { type BackendRow, isBackendAt } from '../world/nodes/status-rows.ts';
+import type { Operation } from '../world/operation.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';

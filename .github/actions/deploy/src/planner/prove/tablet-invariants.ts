@@ -1,6 +1,6 @@
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { allTabletGroups, countTabletsIn, type TabletGroup, tabletsOnBackend } from '../world/replica-map.ts';
-import type { BackendRow } from '../world/status-rows.ts';
+import type { BackendRow } from '../world/nodes/status-rows.ts';
+import { allTabletGroups, countTabletsIn, type TabletGroup, tabletsOnBackend } from '../world/replicas/replica-map.ts';
 import type { World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 

@@ -4,9 +4,9 @@ import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
-import { isVoter } from '../world/member-rows.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
-import { servicePlacementsOf } from '../world/placement.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
+import { isVoter } from '../world/nodes/member-rows.ts';
+import { servicePlacementsOf } from '../world/nodes/placement.ts';
 import { findReachedMachine, type World } from '../world/world.ts';
 
 /** `mounted`: the folder that the FE's container has. `declared`: the one that a new container gets. */

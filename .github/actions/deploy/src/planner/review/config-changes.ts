@@ -5,8 +5,8 @@ import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { describeFileChanges, isKeyValueFile } from '../world/describe-changes.ts';
-import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../world/placement.ts';
+import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../world/nodes/placement.ts';
+import { describeFileChanges, isKeyValueFile } from '../world/settings/describe-changes.ts';
 
 /** A change in generated/, and all machines that have it. */
 export interface FileChange {

@@ -3,17 +3,17 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import type { ParallelStepWave } from '../plan/plan.ts';
 import { expectedSeconds } from '../plan/timeline.ts';
-import { recoveryDangers } from '../rules/recovery-losses.ts';
-import { pendingVersionChange } from '../rules/release-turns.ts';
-import { upgradeWarnings } from '../rules/upgrade.ts';
+import { recoveryDangers } from '../rules/recovery/recovery-losses.ts';
+import { pendingVersionChange } from '../rules/releases/release-turns.ts';
+import { upgradeWarnings } from '../rules/releases/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
 import { endpointChangeOf, sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import { type ClusterView, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
-import { secondClusterDangers } from '../world/former-frontends.ts';
-import { hasNewAddress } from '../world/moved-machines.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
-import { countNodesByNoun, isProxy, isProxyOrMonitoringService } from '../world/placement.ts';
-import { groupDrift } from '../world/setting-drift.ts';
+import { hasNewAddress } from '../world/machines/moved-machines.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
+import { secondClusterDangers } from '../world/nodes/former-frontends.ts';
+import { countNodesByNoun, isProxy, isProxyOrMonitoringService } from '../world/nodes/placement.ts';
+import { groupDrift } from '../world/settings/setting-drift.ts';
 import {
   describeOutages,
   REQUESTED_REASON,

@@ -1,5 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { hasNoNodes, isComputeService, isProxy, openedPorts } from '../world/placement.ts';
+import { hasNoNodes, isComputeService, isProxy, openedPorts } from '../world/nodes/placement.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 
 type HostChange = 'new' | 'changed' | 'unchanged' | 'gone' | 'maintenance';

@@ -6,7 +6,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { undeclaredStorageFolders } from '../world/placement.ts';
+import { undeclaredStorageFolders } from '../world/nodes/placement.ts';
 import { findReachedMachine, type World } from '../world/world.ts';
 
 function removedFoldersOf({ address, be }: CompiledHost, world: World): string[] {

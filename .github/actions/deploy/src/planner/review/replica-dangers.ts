@@ -1,9 +1,9 @@
 import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
-import { tablesWithAtMostReplicas } from '../world/replica-map.ts';
+import { tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
+import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';
 import type { Step } from '../world/step.ts';
-import { spreadingProperty, unspreadTableAdvice } from '../world/unspread-tables.ts';
 
 /** Warns of tables that suffer from these steps, or slow them down. */
 export function replicaDangers(v: ClusterView, steps: readonly Step[]): string[] {

@@ -12,12 +12,12 @@ import { planTimeline, type TimelineBar } from '../plan/timeline.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '../world/build-world.ts';
 import { withSqlStateOfBaseCommit } from '../world/by-sql/reconcilers.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
-import { describeContainerDefinitionChanges } from '../world/describe-changes.ts';
-import { factsOfFormerMachines } from '../world/former-frontends.ts';
-import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/frontends-to-ask.ts';
-import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
-import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
-import { asLeavingHost, countNodesByNoun, nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
+import { factsOfFormerMachines } from '../world/nodes/former-frontends.ts';
+import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/nodes/frontends-to-ask.ts';
+import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/nodes/member-rows.ts';
+import { asLeavingHost, countNodesByNoun, nodeServicesOf, servicePlacementsOf } from '../world/nodes/placement.ts';
+import { describeContainerDefinitionChanges } from '../world/settings/describe-changes.ts';
+import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/settings/live-changes.ts';
 import type { Step } from '../world/step.ts';
 import { findReachedMachine, IN_MAINTENANCE, nodeKey, type World } from '../world/world.ts';
 import {

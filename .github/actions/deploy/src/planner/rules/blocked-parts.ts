@@ -1,5 +1,4 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { clonedMachines, replacesOriginal } from '../world/cloned-machines.ts';
 import {
   allFrontends,
   type BeNode,
@@ -9,16 +8,22 @@ import {
   isFrontend,
   requestIncludesHost,
 } from '../world/cluster-view.ts';
+import { clonedMachines, replacesOriginal } from '../world/machines/cloned-machines.ts';
+import { movedNodes } from '../world/machines/moved-machines.ts';
 import { memoize } from '../world/memoize.ts';
-import { movedNodes } from '../world/moved-machines.ts';
-import { clusterIdOf, isDownOrDead, isFrontendWithoutMetadata, isRunningOrRestarting } from '../world/node-state.ts';
-import { hasNoNodes, nodeServicesOf } from '../world/placement.ts';
-import { canElectLeaderWithout } from '../world/quorum.ts';
+import {
+  clusterIdOf,
+  isDownOrDead,
+  isFrontendWithoutMetadata,
+  isRunningOrRestarting,
+} from '../world/nodes/node-state.ts';
+import { hasNoNodes, nodeServicesOf } from '../world/nodes/placement.ts';
+import { canElectLeaderWithout } from '../world/nodes/quorum.ts';
 import type { Refusal } from '../world/refusal.ts';
 import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
 import { refusalsOfRun } from './refusals.ts';
-import { pendingVersionChange } from './release-turns.ts';
+import { pendingVersionChange } from './releases/release-turns.ts';
 
 /** A run that goes on without the nodes and machines that its guards refuse. */
 export interface PartialRun {

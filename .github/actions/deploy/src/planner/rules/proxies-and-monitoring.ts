@@ -6,23 +6,24 @@ import {
   type ServiceName,
 } from '#compiler/contract/cluster-json.ts';
 import { type ClusterView, requestIncludesHost, requestIncludesService, staleFiles } from '../world/cluster-view.ts';
+import type { Container, ObservedMachine } from '../world/machines/observed-machine.ts';
 import {
   describeContainer,
   isContainerRestarting,
   isRunningOrRestarting,
   wasRestartedOften,
-} from '../world/node-state.ts';
-import type { Container, ObservedMachine } from '../world/observed-machine.ts';
-import type { Operation } from '../world/operation.ts';
+} from '../world/nodes/node-state.ts';
 import {
   hasNoNodes,
   isProxy,
   isProxyOrMonitoringService,
   KEEPALIVED,
   servicePlacementsOf,
-} from '../world/placement.ts';
+} from '../world/nodes/placement.ts';
+import type { Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { isNodeResponding, nodeKey } from '../world/world.ts';
+import { replaceFilesStep } from './settings/without-restart.ts';
 import {
   composeUpOperation,
   nodeStep,
@@ -33,7 +34,6 @@ import {
   uploadFilesOperation,
 } from './step-builders.ts';
 import { waitUntil } from './wait-limit.ts';
-import { replaceFilesStep } from './without-restart.ts';
 
 /*
  * These rules manage the "tools" (HAProxy, keepalived, Prometheus, Alertmanager and Grafana), and the files of machines

@@ -12,7 +12,6 @@ import {
 } from '../conditions/condition.ts';
 import { MOUNTED_FILES_EXIST } from '../conditions/disks.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
-import { findClone } from '../world/cloned-machines.ts';
 import {
   allFrontends,
   type BeNode,
@@ -26,40 +25,41 @@ import {
   selectedMachines,
   staleFiles,
 } from '../world/cluster-view.ts';
-import { foldersMovedByHand } from '../world/data-moves.ts';
-import { renameHostSql } from '../world/member-rows.ts';
+import { foldersMovedByHand } from '../world/disks/data-moves.ts';
+import { findClone } from '../world/machines/cloned-machines.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import { memoize } from '../world/memoize.ts';
+import { renameHostSql } from '../world/nodes/member-rows.ts';
 import {
   clusterIdOf,
   frontendsAtOtherQueryPort,
   hasWholeFolders,
   isContainerRunning,
   isRunningWithLostData,
-} from '../world/node-state.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
-import { howToPutPortBack, oldPort } from '../world/old-port.ts';
-import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
-import { planProblem, type Refusal } from '../world/refusal.ts';
+} from '../world/nodes/node-state.ts';
+import { howToPutPortBack, oldPort } from '../world/nodes/old-port.ts';
+import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   didForeignStarRocksAnswer,
   machineAddressOfMember,
   otherEditLogPort,
   undeclaredMembers,
-} from '../world/unmatched-members.ts';
+} from '../world/nodes/unmatched-members.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
 import type { World } from '../world/world.ts';
-import { clonedMachineProblems } from './clones.ts';
 import {
   backendsStoppedWithoutStorage,
   dataMissingProblem,
   lostDataProblems,
   lostStorageProblems,
   olderCopyProblems,
-} from './lost-disks.ts';
-import { unmovableDataProblems } from './move-data.ts';
-import { addressChangeProblems } from './new-address.ts';
-import { unfinishedRecoveryProblems } from './recover-refusals.ts';
-import { versionProblems } from './release-refusals.ts';
-import { foreignDataProblems, misplacedDataProblems } from './wrong-data.ts';
+} from './disks/lost-disks.ts';
+import { unmovableDataProblems } from './disks/move-data.ts';
+import { foreignDataProblems, misplacedDataProblems } from './disks/wrong-data.ts';
+import { clonedMachineProblems } from './machines/clones.ts';
+import { addressChangeProblems } from './machines/new-address.ts';
+import { unfinishedRecoveryProblems } from './recovery/recover-refusals.ts';
+import { versionProblems } from './releases/release-refusals.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
 type Guard = (view: ClusterView, chosen: readonly ReachedMachine[]) => readonly Refusal[];

@@ -1,8 +1,8 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type BeNode, type ClusterNode, isComputeNode } from '../world/cluster-view.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
+import { pendingDataMoves } from '../world/disks/data-moves.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
-import type { Container } from '../world/observed-machine.ts';
+import type { Container } from '../world/machines/observed-machine.ts';
 import { gatesOfOperations, type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { Step } from '../world/step.ts';
 

@@ -4,13 +4,13 @@ import { allBackends, allFrontends, holdsNoTablets, isComputeNode, isFrontend } 
 import type { SafetyGate } from '../world/gates/gates.ts';
 import { whyAnyGateFails } from '../world/gates/gates.ts';
 import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
-import { isDown } from '../world/node-state.ts';
-import { tablesOfGroups } from '../world/replica-map.ts';
+import { isDown } from '../world/nodes/node-state.ts';
+import { tablesOfGroups } from '../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { stoppedNodes } from '../world/step.ts';
-import { gateToStopBackends, gateToStopComputeNodes } from './backend-waves.ts';
+import { hasWrongData } from './disks/wrong-data.ts';
+import { gateToStopBackends, gateToStopComputeNodes } from './restarts/backend-waves.ts';
 import { waitOrPostpone } from './wait-or-postpone.ts';
-import { hasWrongData } from './wrong-data.ts';
 
 /*
  * Every decision passes through this file, so that no rule can forget the gate of a stop. A step that stops a node

@@ -1,6 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { catalogLoadSeconds } from '../world/catalog-size.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
+import { catalogLoadSeconds } from '../world/replicas/catalog-size.ts';
 import type { PlannerDecision, TimeoutKey } from '../world/step.ts';
 
 /** An FE on an overloaded machine loads its catalog so many times more slowly. */

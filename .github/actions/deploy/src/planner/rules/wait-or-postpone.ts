@@ -1,6 +1,5 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, DEPLOY, way, worded } from '#compiler/health/way-out.ts';
-import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
 import {
   allBackends,
   allFrontends,
@@ -14,11 +13,12 @@ import {
 import type { GateNodes } from '../world/gates/gate-subjects.ts';
 import { findStopObstacle } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
-import { adviceForAbsentMachine, adviceForUnhealthyMember, DIAGNOSE } from '../world/node-advice.ts';
-import { isContainerRunning, isServing, lacksData } from '../world/node-state.ts';
-import { awaitsTabletReport } from '../world/other-replicas.ts';
+import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/nodes/blacklists.ts';
+import { adviceForAbsentMachine, adviceForUnhealthyMember, DIAGNOSE } from '../world/nodes/node-advice.ts';
+import { isContainerRunning, isServing, lacksData } from '../world/nodes/node-state.ts';
 import { type Refusal, stopProblem } from '../world/refusal.ts';
-import { countUnhealthyTablets } from '../world/replica-map.ts';
+import { awaitsTabletReport } from '../world/replicas/other-replicas.ts';
+import { countUnhealthyTablets } from '../world/replicas/replica-map.ts';
 import type { PlannerDecision, TimeoutKey } from '../world/step.ts';
 import { postponeChanges } from './rule.ts';
 import { waitUntil } from './wait-limit.ts';

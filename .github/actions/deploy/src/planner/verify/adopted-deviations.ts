@@ -1,5 +1,5 @@
 import type { ClusterView } from '../world/cluster-view.ts';
-import { findOverwrittenFiles } from '../world/overwritten-files.ts';
+import { findOverwrittenFiles } from '../world/settings/overwritten-files.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Finds adopted containers that would fail at their next start. Nothing else shows that while they run. */

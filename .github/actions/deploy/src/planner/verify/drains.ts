@@ -14,14 +14,14 @@ import {
   worded,
 } from '#compiler/health/way-out.ts';
 import type { BeNode, ClusterView } from '../world/cluster-view.ts';
-import { COLOCATE_SETTINGS, type DrainHold, type TableInDatabase } from '../world/drain-facts.ts';
+import type { BeData } from '../world/disks/node-data.ts';
 import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';
-import { memberEndpoint } from '../world/member-rows.ts';
-import { ADD_MACHINE_FOR_DRAIN, adviceForDrain, reviveLeavingNode } from '../world/node-advice.ts';
-import type { BeData } from '../world/node-data.ts';
-import { isServing } from '../world/node-state.ts';
-import { qualifiedTableName, tableNameForSql } from '../world/replica-map.ts';
-import type { BackendRow } from '../world/status-rows.ts';
+import { memberEndpoint } from '../world/nodes/member-rows.ts';
+import { ADD_MACHINE_FOR_DRAIN, adviceForDrain, reviveLeavingNode } from '../world/nodes/node-advice.ts';
+import { isServing } from '../world/nodes/node-state.ts';
+import type { BackendRow } from '../world/nodes/status-rows.ts';
+import { COLOCATE_SETTINGS, type DrainHold, type TableInDatabase } from '../world/replicas/drain-facts.ts';
+import { qualifiedTableName, tableNameForSql } from '../world/replicas/replica-map.ts';
 import type { Deviation } from './deviation.ts';
 import { roughDuration } from './time-span.ts';
 import { adviceForTransactions, describeTransactions } from './transaction-advice.ts';

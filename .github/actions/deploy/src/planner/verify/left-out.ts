@@ -1,7 +1,7 @@
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type RunRequest, readOnlyView, requestIncludesHost, requestIncludesService } from '../world/cluster-view.ts';
-import { memberEndpoint } from '../world/member-rows.ts';
-import { servicePlacementsOf } from '../world/placement.ts';
+import { memberEndpoint } from '../world/nodes/member-rows.ts';
+import { servicePlacementsOf } from '../world/nodes/placement.ts';
 import type { World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 

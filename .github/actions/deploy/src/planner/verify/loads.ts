@@ -16,14 +16,14 @@ import {
   listedLoads,
   loadNames,
   resumesLoads,
-} from '../world/load-jobs.ts';
+} from '../world/loads/load-jobs.ts';
 import {
   hasOutdatedOffsets,
   type LoadRecord,
   loadRecordOf,
   type RecordedLoad,
   whoHalted,
-} from '../world/load-record.ts';
+} from '../world/loads/load-record.ts';
 import type { Step } from '../world/step.ts';
 import { reachedMachines, type World } from '../world/world.ts';
 

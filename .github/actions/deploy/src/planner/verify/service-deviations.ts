@@ -3,7 +3,6 @@ import type { AuxiliaryService, ClusterJson } from '#compiler/contract/cluster-j
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { type BackendBlacklistEntry, blacklistEntriesForBackend } from '../world/blacklists.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import {
   type BeNode,
@@ -13,12 +12,19 @@ import {
   isComputeNode,
   readOnlyView,
 } from '../world/cluster-view.ts';
+import { containerStatePhrase } from '../world/machines/observed-machine.ts';
+import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/machines/virtual-ip.ts';
 import { memoize } from '../world/memoize.ts';
-import { emptiedStorageFolders, isRunningWithLostData } from '../world/node-state.ts';
-import { containerStatePhrase } from '../world/observed-machine.ts';
-import { isProxy, KEEPALIVED, openedPorts, type ServicePlacement, servicePlacementsOf } from '../world/placement.ts';
-import { describeNodes, groupDrift, isSetByHand } from '../world/setting-drift.ts';
-import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/virtual-ip.ts';
+import { type BackendBlacklistEntry, blacklistEntriesForBackend } from '../world/nodes/blacklists.ts';
+import { emptiedStorageFolders, isRunningWithLostData } from '../world/nodes/node-state.ts';
+import {
+  isProxy,
+  KEEPALIVED,
+  openedPorts,
+  type ServicePlacement,
+  servicePlacementsOf,
+} from '../world/nodes/placement.ts';
+import { describeNodes, groupDrift, isSetByHand } from '../world/settings/setting-drift.ts';
 import { findReachedMachine, isNodeResponding, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 

@@ -4,8 +4,8 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import { type Advice, anyOf, byHand, waiting, way } from '#compiler/health/way-out.ts';
-import type { OpenTransaction } from '../world/drain-facts.ts';
-import { ROOT_USER } from '../world/placement.ts';
+import { ROOT_USER } from '../world/nodes/placement.ts';
+import type { OpenTransaction } from '../world/replicas/drain-facts.ts';
 import type { World } from '../world/world.ts';
 import { roughDuration } from './time-span.ts';
 

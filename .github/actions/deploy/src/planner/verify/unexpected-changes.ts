@@ -1,8 +1,8 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { isRestartUnseenByLeader, memberEndpoint, reportedStartTime } from '../world/member-rows.ts';
-import { formerAddress } from '../world/moved-machines.ts';
-import { declaredEndpoint, servicePlacementsOf } from '../world/placement.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/status-rows.ts';
+import { formerAddress } from '../world/machines/moved-machines.ts';
+import { isRestartUnseenByLeader, memberEndpoint, reportedStartTime } from '../world/nodes/member-rows.ts';
+import { declaredEndpoint, servicePlacementsOf } from '../world/nodes/placement.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/nodes/status-rows.ts';
 import { findNodeContainer, findReachedMachine, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 

@@ -9,25 +9,25 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../world/cluster-view.ts';
-import { isMajorityLost, lostMajorityProblem } from '../world/lost-majority.ts';
-import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
-import { isKeptFromStarting, missingDataDiskOf } from '../world/missing-mounts.ts';
-import { adviceForAbsentMachine } from '../world/node-advice.ts';
-import { isDown } from '../world/node-state.ts';
+import { isKeptFromStarting, missingDataDiskOf } from '../world/disks/missing-mounts.ts';
+import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/nodes/member-rows.ts';
+import { adviceForAbsentMachine } from '../world/nodes/node-advice.ts';
+import { isDown } from '../world/nodes/node-state.ts';
 import {
   declaredAndReportedPorts,
   declaredEndpoint,
   isComputeService,
   nodeHostAndPort,
   nodeServicesOf,
-} from '../world/placement.ts';
-import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from '../world/status-rows.ts';
+} from '../world/nodes/placement.ts';
+import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from '../world/nodes/status-rows.ts';
 import {
   deployMarkerOfOtherCluster,
   didForeignStarRocksAnswer,
   type UndeclaredMember,
   undeclaredMembers,
-} from '../world/unmatched-members.ts';
+} from '../world/nodes/unmatched-members.ts';
+import { isMajorityLost, lostMajorityProblem } from '../world/recovery/lost-majority.ts';
 import {
   errorAnswerOf,
   findNodeContainer,

@@ -1,10 +1,10 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import type { FeData } from './node-data.ts';
-import type { ObservedMachine } from './observed-machine.ts';
-import { FLAWLESS_REPLICAS } from './replica-map.ts';
-import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from './status-rows.ts';
+import type { FeData } from './disks/node-data.ts';
+import type { ObservedMachine } from './machines/observed-machine.ts';
+import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from './nodes/status-rows.ts';
+import { FLAWLESS_REPLICAS } from './replicas/replica-map.ts';
 import type { World } from './world.ts';
 
 export const EMPTY_FE_DATA: FeData = {

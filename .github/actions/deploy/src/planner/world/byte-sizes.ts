@@ -1,4 +1,4 @@
-import type { BackendRow } from './status-rows.ts';
+import type { BackendRow } from './nodes/status-rows.ts';
 
 /** Returns how much data the BE has; null if its row does not show that. */
 export const backendDataBytes = ({ raw_columns }: BackendRow): number | null =>

@@ -4,17 +4,17 @@ import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { readOnlyView, whyAdoptedContainerMustGo } from './cluster-view.ts';
-import { withLoadsAfterWait } from './load-record.ts';
-import { isElectionStuck, isMajorityLost } from './lost-majority.ts';
+import { type FeData, hasMetadataOfDroppedFe } from './disks/node-data.ts';
+import { withLoadsAfterWait } from './loads/load-record.ts';
 import { withStoppedContainer } from './machine-operations.ts';
-import { hasTabletsToDrain, isVoter, leaderRow, majority } from './member-rows.ts';
-import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';
-import type { Container, ObservedMachine } from './observed-machine.ts';
-import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
-import { withComparedVersions } from './recovery-facts.ts';
-import { FLAWLESS_REPLICAS } from './replica-map.ts';
-import { type BackendRow, type FrontendRow, isBackendAt } from './status-rows.ts';
-import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
+import type { Container, ObservedMachine } from './machines/observed-machine.ts';
+import { hasTabletsToDrain, isVoter, leaderRow, majority } from './nodes/member-rows.ts';
+import { backendPlacementOf, servicePlacementsOf } from './nodes/placement.ts';
+import { type BackendRow, type FrontendRow, isBackendAt } from './nodes/status-rows.ts';
+import { isElectionStuck, isMajorityLost } from './recovery/lost-majority.ts';
+import { withComparedVersions } from './recovery/recovery-facts.ts';
+import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
+import { FLAWLESS_REPLICAS } from './replicas/replica-map.ts';
 import {
   type BlacklistEntry,
   isAtConnectionLimit,

@@ -3,13 +3,14 @@ import { type KnownOrUnknown, mapKnown } from '#compiler/contract/known-or-unkno
 import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
-import { blacklistEntriesForBackend, blacklistedIds } from './blacklists.ts';
-import type { LoadRecord } from './load-record.ts';
-import { hasReportedTwice, isVoter } from './member-rows.ts';
-import { backendsWithEmptiedFolder, hasRecentHeartbeat, mayLackReplicasForAWhile } from './member-state.ts';
+import type { FeData } from './disks/node-data.ts';
+import type { LoadRecord } from './loads/load-record.ts';
+import { handMadeContainerOf, type ObservedMachine } from './machines/observed-machine.ts';
 import { memoize } from './memoize.ts';
-import type { FeData } from './node-data.ts';
-import type { NodeState, ObservedNode } from './node-state.ts';
+import { blacklistEntriesForBackend, blacklistedIds } from './nodes/blacklists.ts';
+import { hasReportedTwice, isVoter } from './nodes/member-rows.ts';
+import { backendsWithEmptiedFolder, hasRecentHeartbeat, mayLackReplicasForAWhile } from './nodes/member-state.ts';
+import type { NodeState, ObservedNode } from './nodes/node-state.ts';
 import {
   clusterIdOf,
   isContainerRestarting,
@@ -17,11 +18,10 @@ import {
   isCrashLooping,
   isDown,
   nodeStateOf,
-} from './node-state.ts';
-import { handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
-import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
-import { countUnhealthyTablets } from './replica-map.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow } from './status-rows.ts';
+} from './nodes/node-state.ts';
+import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './nodes/placement.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
+import { countUnhealthyTablets } from './replicas/replica-map.ts';
 import { isNodeResponding, type MachinesByAddress, nodeKey, reachedMachines, type World } from './world.ts';
 
 /** The task of a run, and the part of the cluster that the person has selected for it. */

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { staleFiles } from './cluster-view.ts';
-import type { ObservedMachine } from './observed-machine.ts';
-import { allServicesOf } from './placement.ts';
+import type { ObservedMachine } from './machines/observed-machine.ts';
+import { allServicesOf } from './nodes/placement.ts';
 
 /** Identifies a cluster.json. It leaves out the timeouts, which a run may override. Machines store it, so it must not change. */
 export const clusterJsonDigest = ({ timeouts: _, ...cluster }: ClusterJson): string =>

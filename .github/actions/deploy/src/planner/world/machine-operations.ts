@@ -5,19 +5,19 @@ import {
   type ServiceName,
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
-import type { DataMove } from './data-moves.ts';
+import type { DataMove } from './disks/data-moves.ts';
+import type { BeData, DataFolderCopy, RecoveryPhase } from './disks/node-data.ts';
 import type { SafetyGate } from './gates/gates.ts';
-import { loadRecordText, type StoredLoadRecord } from './load-record.ts';
-import { memoize } from './memoize.ts';
-import type { BeData, DataFolderCopy, RecoveryPhase } from './node-data.ts';
+import { loadRecordText, type StoredLoadRecord } from './loads/load-record.ts';
 import {
   type Container,
   foreignContainerPrefix,
   type ObservedMachine,
   type OverwrittenFile,
-} from './observed-machine.ts';
-import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './placement.ts';
-import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
+} from './machines/observed-machine.ts';
+import { memoize } from './memoize.ts';
+import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './nodes/placement.ts';
+import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import { nodeKey } from './world.ts';
 
 /** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */

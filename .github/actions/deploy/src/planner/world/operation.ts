@@ -13,9 +13,9 @@ import {
 } from './cluster-view.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { type MachineOperation, machineOperationDefinition } from './machine-operations.ts';
-import { isDown, isServing } from './node-state.ts';
-import { nodeHostAndPort, type ServicePlacement } from './placement.ts';
-import { forgetDriftOfStoppedNodes } from './setting-drift.ts';
+import { isDown, isServing } from './nodes/node-state.ts';
+import { nodeHostAndPort, type ServicePlacement } from './nodes/placement.ts';
+import { forgetDriftOfStoppedNodes } from './settings/setting-drift.ts';
 import { type BlacklistStatement, type SqlStatement, sqlStatementDefinition } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 

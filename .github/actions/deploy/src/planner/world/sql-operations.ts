@@ -1,5 +1,4 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { withBlacklistEntry } from './blacklists.ts';
 import {
   newBackendRow,
   newFrontendRow,
@@ -11,12 +10,13 @@ import {
 } from './build-world.ts';
 import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconcilers.ts';
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
-import { type LoadJob, withLoadState } from './load-jobs.ts';
-import type { FeData } from './node-data.ts';
-import { withRaisedVersions } from './recovery-facts.ts';
-import type { IdCounter, LaggingPartition } from './recovery-types.ts';
-import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './status-rows.ts';
-import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
+import type { FeData } from './disks/node-data.ts';
+import { type LoadJob, withLoadState } from './loads/load-jobs.ts';
+import { withBlacklistEntry } from './nodes/blacklists.ts';
+import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './nodes/status-rows.ts';
+import { withRaisedVersions } from './recovery/recovery-facts.ts';
+import type { IdCounter, LaggingPartition } from './recovery/recovery-types.ts';
+import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { BlacklistEntry, World } from './world.ts';
 
 /** One kind of statement. `Fields` are its properties besides `kind`. */

@@ -8,12 +8,12 @@ import type {
   StoppedView,
   TabletTroubles,
 } from '#compiler/health/health-check.ts';
-import type { LoadFacts } from './load-jobs.ts';
-import type { Container, ObservedMachine } from './observed-machine.ts';
-import type { RecoveryFacts } from './recovery-types.ts';
-import type { ReplicaMap, TableReplication, TabletTotals } from './replica-map.ts';
-import type { ClusterStatusRows, FrontendRow } from './status-rows.ts';
-import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
+import type { LoadFacts } from './loads/load-jobs.ts';
+import type { Container, ObservedMachine } from './machines/observed-machine.ts';
+import type { ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
+import type { RecoveryFacts } from './recovery/recovery-types.ts';
+import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
+import type { ReplicaMap, TableReplication, TabletTotals } from './replicas/replica-map.ts';
 
 /** Everything that the planner knows about the machines and the cluster at one moment, as plain JSON data. */
 export interface World {

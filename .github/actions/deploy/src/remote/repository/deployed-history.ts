@@ -2,7 +2,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { clusterJsonDigest } from '../../planner/world/deployed-state.ts';
-import type { DeployMarker } from '../../planner/world/observed-machine.ts';
+import type { DeployMarker } from '../../planner/world/machines/observed-machine.ts';
 import { gitOutput, gitPathOfGeneratedFile, isCommitId, readClusterJsonAtCommit } from './git-history.ts';
 
 /** A search reads at most so many versions of cluster.json, beginning at the deploy. */

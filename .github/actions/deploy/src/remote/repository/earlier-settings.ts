@@ -3,7 +3,7 @@ import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unk
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { compareReleases, type IrreversibleSetting, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';
-import type { BackendRow } from '../../planner/world/status-rows.ts';
+import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { World } from '../../planner/world/world.ts';
 import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
 

@@ -7,7 +7,7 @@ import {
   hasNoNodes,
   isProxyOrMonitoringService,
   nodeServicesOf,
-} from '../../planner/world/placement.ts';
+} from '../../planner/world/nodes/placement.ts';
 import type { World } from '../../planner/world/world.ts';
 import { DeployedHistory } from './deployed-history.ts';
 import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { localCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
-import type { DeployMarker } from '../../planner/world/observed-machine.ts';
+import type { DeployMarker } from '../../planner/world/machines/observed-machine.ts';
 import { createGitHubClient, GitHubError, gitHubApiUrl, type ProcessEnvironment } from '../github/client.ts';
 import { gitUrlRepository } from '../github/server.ts';
 import { isCommitId } from './git-history.ts';

@@ -2,8 +2,8 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { secretsIn } from '#compiler/rules/secret-detection.ts';
 import { DeployError } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
-import { parseCompiledConf } from '../../planner/world/conf-values.ts';
-import { nodeServicesOf } from '../../planner/world/placement.ts';
+import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
+import { parseCompiledConf } from '../../planner/world/settings/conf-values.ts';
 import type { ProcessEnvironment } from '../github/client.ts';
 import type { DesiredState } from './desired-state.ts';
 

@@ -2,8 +2,12 @@ import {
   describeContainerDefinitionChanges,
   describeFileChanges,
   isKeyValueFile,
-} from '../../planner/world/describe-changes.ts';
-import { findLiveSettingChanges, findMemoryChanges, type MachineFileReader } from '../../planner/world/live-changes.ts';
+} from '../../planner/world/settings/describe-changes.ts';
+import {
+  findLiveSettingChanges,
+  findMemoryChanges,
+  type MachineFileReader,
+} from '../../planner/world/settings/live-changes.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../../planner/world/world.ts';
 import type { DesiredState } from './desired-state.ts';
 

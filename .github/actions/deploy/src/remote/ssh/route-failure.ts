@@ -1,5 +1,5 @@
 import { DeployError, type Problem } from '../../base/error.ts';
-import { REFUSED_SSH_PORT } from '../../planner/world/silent-machine.ts';
+import { REFUSED_SSH_PORT } from '../../planner/world/machines/silent-machine.ts';
 
 /** The bastion or proxy in front of a machine has failed, so nothing is known of the machine itself. */
 export class BastionError extends DeployError {}

@@ -1,27 +1,27 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { addressKind } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
-import { renameHostSql } from '../../planner/world/member-rows.ts';
+import { renameHostSql } from '../../planner/world/nodes/member-rows.ts';
+import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
+import { IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/nodes/status-rows.ts';
 import { operationText } from '../../planner/world/operation.ts';
-import { ROOT_USER } from '../../planner/world/placement.ts';
+import { areUpgradeSettingsEqual } from '../../planner/world/releases/upgrade-overrides.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
-import { IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/status-rows.ts';
-import { areUpgradeSettingsEqual } from '../../planner/world/upgrade-overrides.ts';
-import type { SqlConnection } from './client.ts';
-import { raiseCounter } from './id-counters.ts';
-import { type FeConnectionSettings, type FeLoginResult, withFeLogin } from './login.ts';
-import { changesClusterMetadata, metadataStatementHandlerFor } from './metadata-statements.ts';
 import {
   checkSqlAddress,
   type NodeStatement,
   nodeStatementText,
   sqlConflictError,
   sqlToSetUpgradeSettings,
-} from './node-statements.ts';
-import { readUpgradeSettings } from './read-settings.ts';
-import { LEADER_ELECTION_RETRY_POLICY, RETRY_SENTINEL, type RetryPolicy, withRetries } from './retry.ts';
-import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
-import { SqlFailure, type SqlFailureKind } from './sql-failure.ts';
+} from './nodes/node-statements.ts';
+import { raiseCounter } from './recovery/id-counters.ts';
+import type { SqlConnection } from './session/client.ts';
+import { type FeConnectionSettings, type FeLoginResult, withFeLogin } from './session/login.ts';
+import { LEADER_ELECTION_RETRY_POLICY, RETRY_SENTINEL, type RetryPolicy, withRetries } from './session/retry.ts';
+import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './session/rows.ts';
+import { SqlFailure, type SqlFailureKind } from './session/sql-failure.ts';
+import { changesClusterMetadata, metadataStatementHandlerFor } from './settings/metadata-statements.ts';
+import { readUpgradeSettings } from './settings/read-settings.ts';
 import { setVersionStatement } from './tablets/metadata-gap.ts';
 
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */

@@ -4,15 +4,16 @@ import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
-import { NO_FE_TO_ASK } from '../../planner/world/frontends-to-ask.ts';
-import { isVoter, leaderRow, timedOutAnswer } from '../../planner/world/member-rows.ts';
-import { ROOT_USER } from '../../planner/world/placement.ts';
-import { quorumOfRows } from '../../planner/world/quorum.ts';
-import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
+import { NO_FE_TO_ASK } from '../../planner/world/nodes/frontends-to-ask.ts';
+import { isVoter, leaderRow, timedOutAnswer } from '../../planner/world/nodes/member-rows.ts';
+import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
+import { quorumOfRows } from '../../planner/world/nodes/quorum.ts';
+import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
 import type { NodeAnswer } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
-import type { SqlConnection } from './client.ts';
-import { checkDeployRights } from './deploy-user.ts';
+import { httpGet } from './nodes/node-http.ts';
+import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import type { SqlConnection } from './session/client.ts';
 import {
   authenticateAtFe,
   type FeConnectionSettings,
@@ -20,13 +21,17 @@ import {
   isRootWithoutPassword,
   logInToFe,
   type SqlAccount,
-} from './login.ts';
-import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './metadata-statements.ts';
-import { httpGet } from './node-http.ts';
-import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc } from './rows.ts';
-import { type SessionSettings, withOwnVariables } from './session-variables.ts';
-import { bareStarRocksErrorText, errorMessageWithoutPeriod, isErrorOfStarRocks, SqlFailure } from './sql-failure.ts';
+} from './session/login.ts';
+import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc } from './session/rows.ts';
+import { type SessionSettings, withOwnVariables } from './session/session-variables.ts';
+import {
+  bareStarRocksErrorText,
+  errorMessageWithoutPeriod,
+  isErrorOfStarRocks,
+  SqlFailure,
+} from './session/sql-failure.ts';
+import { checkDeployRights } from './settings/deploy-user.ts';
+import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './settings/metadata-statements.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */

@@ -1,6 +1,6 @@
 import { SYSTEM_DATABASES } from '#compiler/contract/cluster-json.ts';
-import type { SqlConnection } from './client.ts';
-import { type ListedDataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from './replicas.ts';
+import { type ListedDataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from './replicas/replicas.ts';
+import type { SqlConnection } from './session/client.ts';
 import { WRITE_CHECK_DATABASE } from './write-check-tables.ts';
 
 export interface Database {

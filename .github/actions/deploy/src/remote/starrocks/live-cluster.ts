@@ -8,8 +8,8 @@ import { LiveReplicas } from './live/replicas.ts';
 import { LiveSettings } from './live/settings.ts';
 import { LiveStatements } from './live/statements.ts';
 import { LiveVitals } from './live/vitals.ts';
-import type { SqlAccount } from './login.ts';
-import type { VolumeSettings } from './storage-volume.ts';
+import type { VolumeSettings } from './object-storage/storage-volume.ts';
+import type { SqlAccount } from './session/login.ts';
 
 /** The StarRocks cluster that runs on the machines, with one part for each kind of work. */
 export class LiveCluster {

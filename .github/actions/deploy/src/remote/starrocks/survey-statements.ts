@@ -1,6 +1,6 @@
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
 import { sqlName } from '../../base/sql-name.ts';
-import type { SqlRow } from './rows.ts';
+import type { SqlRow } from './session/rows.ts';
 import type { SettingValues, StorageDisk, StorageVolumeDescription } from './survey-types.ts';
 
 /** Asks whether the user has the role root or db_admin. Only these are sure to see every storage volume. */

@@ -1,7 +1,7 @@
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import type { StoppedLoad, StoppedView } from '#compiler/health/health-check.ts';
-import type { TableReplication } from '../../planner/world/replica-map.ts';
-import type { BackendRow, FrontendRow } from '../../planner/world/status-rows.ts';
+import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
+import type { TableReplication } from '../../planner/world/replicas/replica-map.ts';
 
 /** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */
 export interface ClusterSurvey {

@@ -4,18 +4,19 @@ import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/co
 import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
-import { ROOT_USER } from '../../planner/world/placement.ts';
-import type { BackendRow, FrontendRow } from '../../planner/world/status-rows.ts';
+import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
+import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import { dialTcp } from '../ssh/tcp.ts';
-import { connectSql, type SqlCredentials } from './client.ts';
-import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './global-variables.ts';
+import { LIST_VIEW_REFRESHES, parseStoppedViews } from './loads/read-load-jobs.ts';
+import { LIST_ROUTINE_LOADS, parseStoppedLoads } from './loads/routine-load-rows.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { LIST_VIEW_REFRESHES, parseStoppedViews } from './read-load-jobs.ts';
-import { LIST_ROUTINE_LOADS, parseStoppedLoads } from './routine-load-rows.ts';
-import { parseMembersInUtc, type SqlRow, sessionHasRole } from './rows.ts';
-import { ANSWERED_BY_LEADER, withOwnVariables } from './session-variables.ts';
-import { bareStarRocksErrorText, SqlFailure } from './sql-failure.ts';
-import { SqlSession } from './sql-session.ts';
+import { surveyTableReplication } from './replicas/table-replicas.ts';
+import { connectSql, type SqlCredentials } from './session/client.ts';
+import { parseMembersInUtc, type SqlRow, sessionHasRole } from './session/rows.ts';
+import { ANSWERED_BY_LEADER, withOwnVariables } from './session/session-variables.ts';
+import { bareStarRocksErrorText, SqlFailure } from './session/sql-failure.ts';
+import { SqlSession } from './session/sql-session.ts';
+import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './settings/global-variables.ts';
 import {
   changedBeSettingsStatement,
   describeVolumeStatement,
@@ -36,7 +37,6 @@ import type {
   StorageVolumeDescription,
   SurveyLimits,
 } from './survey-types.ts';
-import { surveyTableReplication } from './table-replicas.ts';
 import { withLeaderConnections } from './tablets/each-table.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 

@@ -1,5 +1,5 @@
-import { ROOT_USER } from '../../planner/world/placement.ts';
-import type { SqlConnection } from './client.ts';
+import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
+import type { SqlConnection } from './session/client.ts';
 
 /** The database into which this tool writes test rows, to check that none gets lost. Nothing else uses it. */
 export const WRITE_CHECK_DATABASE = 'starrocks_ha_write_check';

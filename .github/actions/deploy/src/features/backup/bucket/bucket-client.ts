@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
 import type { ChangeGuard } from '../../../remote/ssh/change-guard.ts';
-import { continuationOf, listingQuery } from '../../../remote/starrocks/bucket-listing.ts';
 import type { MachineRoute } from '../../../remote/starrocks/cluster-state.ts';
+import { continuationOf, listingQuery } from '../../../remote/starrocks/object-storage/bucket-listing.ts';
 import {
   AssumeRoleDeniedError,
   BucketCredentialsProvider,
@@ -13,15 +13,15 @@ import {
   type StorageResponse,
   type StorageService,
   withStorageService,
-} from '../../../remote/starrocks/object-storage.ts';
+} from '../../../remote/starrocks/object-storage/object-storage.ts';
 import {
   isTransientResponse,
   storageErrorCode,
   storageErrorText,
   storageRefusalHint,
   unescapeXml,
-} from '../../../remote/starrocks/storage-errors.ts';
-import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
+} from '../../../remote/starrocks/object-storage/storage-errors.ts';
+import type { VolumeSettings } from '../../../remote/starrocks/object-storage/storage-volume.ts';
 import type { StoredObject } from '../decide/manifest.ts';
 
 export interface BucketClientOptions {

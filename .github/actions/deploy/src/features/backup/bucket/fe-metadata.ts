@@ -5,10 +5,10 @@ import {
   readMetadataImage,
   restoredMetadataFolder,
   writeMetadataImage,
-} from '../../../remote/machine/metadata-image.ts';
-import { storageKeysOf } from '../../../remote/starrocks/object-storage.ts';
-import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
+} from '../../../remote/machine/releases/metadata-image.ts';
+import { storageKeysOf } from '../../../remote/starrocks/object-storage/object-storage.ts';
+import type { VolumeSettings } from '../../../remote/starrocks/object-storage/storage-volume.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 import type { ClusterMachines } from '../../../run/cluster-machines.ts';
 import type { RunOptions } from '../../../run/run-state.ts';
 import { BACKUP_FILE_NAMES, type Backup, type SavedFeMetadata } from '../decide/manifest.ts';

@@ -1,6 +1,6 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
 import {
   type Grant,
   type Grantee,

@@ -1,7 +1,7 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { listDatabases, readDataTables, readExistingTables } from '../../../remote/starrocks/databases.ts';
-import { readGlobalVariables, setGlobalStatement } from '../../../remote/starrocks/global-variables.ts';
+import { readGlobalVariables, setGlobalStatement } from '../../../remote/starrocks/settings/global-variables.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import { openResult } from '../decide/verdict.ts';
 import {

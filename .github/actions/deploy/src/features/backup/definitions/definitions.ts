@@ -1,6 +1,6 @@
 import { listUserDatabases } from '../../../remote/starrocks/databases.ts';
-import { readGlobalVariables } from '../../../remote/starrocks/global-variables.ts';
-import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas/replicas.ts';
+import { readGlobalVariables } from '../../../remote/starrocks/settings/global-variables.ts';
 import type { RoutineLoad } from '../decide/routine-load.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
 import { type Grant, isGrantOnTable, userIdentitySql } from './grants.ts';

@@ -1,6 +1,6 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import { sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
 
 export interface UserName {
   readonly name: string;

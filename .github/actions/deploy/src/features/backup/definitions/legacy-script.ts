@@ -1,4 +1,4 @@
-import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
+import { sqlTokens } from '../../../remote/starrocks/session/split-statements.ts';
 import type { RoutineLoad } from '../decide/routine-load.ts';
 import { LOCKED_PASSWORD_HASH, type SqlUser } from './accounts.ts';
 import { type ClusterDefinitions, NO_DEFINITIONS } from './definitions.ts';

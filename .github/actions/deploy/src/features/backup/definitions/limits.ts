@@ -1,6 +1,6 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import { SHOW_PROC_DBS } from '../../../remote/starrocks/replicas.ts';
+import { SHOW_PROC_DBS } from '../../../remote/starrocks/replicas/replicas.ts';
+import { sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
 import type { Queryable, SqlChange } from './sql-changes.ts';
 
 export interface Quota {

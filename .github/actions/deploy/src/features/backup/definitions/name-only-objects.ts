@@ -1,5 +1,5 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
 import { type Attempt, isSqlRefusal, type NamedDefinition, type Queryable } from './sql-changes.ts';
 
 /** A kind of object in the plural, the statement that lists it, and the name of a row; false for a row to skip. */

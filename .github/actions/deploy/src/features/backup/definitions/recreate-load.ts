@@ -2,8 +2,8 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import { sqlTokens } from '../../../remote/starrocks/session/split-statements.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import type { OffsetBounds } from '../decide/manifest.ts';
 import type { RoutineLoad, RoutineLoadJob } from '../decide/routine-load.ts';

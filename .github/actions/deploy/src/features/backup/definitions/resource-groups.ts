@@ -1,6 +1,6 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
 import type { Queryable, SqlChange } from './sql-changes.ts';
 
 /** A rule that assigns queries to a resource group. `db` and `query_type` may have several values. */

@@ -1,5 +1,5 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { parseJobColumn } from '../../../remote/starrocks/routine-load-rows.ts';
+import { parseJobColumn } from '../../../remote/starrocks/loads/routine-load-rows.ts';
 import type { RoutineLoad, RoutineLoadJob } from '../decide/routine-load.ts';
 import type { Attempt, Queryable } from './sql-changes.ts';
 import type { TableName } from './tables-and-views.ts';

@@ -1,5 +1,5 @@
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
-import { bareStarRocksErrorText, isTransientFault, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import type { ClusterSql } from '../../../remote/starrocks/session/cluster-sql.ts';
+import { bareStarRocksErrorText, isTransientFault, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 import type { GainedRight } from './gained-rights.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;

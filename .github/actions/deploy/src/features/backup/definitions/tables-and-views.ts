@@ -1,6 +1,10 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { propertyList } from '../../../remote/starrocks/quoting.ts';
-import { type DataTable, showPartitionsStatement, wantedReplicaCounts } from '../../../remote/starrocks/replicas.ts';
+import {
+  type DataTable,
+  showPartitionsStatement,
+  wantedReplicaCounts,
+} from '../../../remote/starrocks/replicas/replicas.ts';
+import { propertyList } from '../../../remote/starrocks/session/quoting.ts';
 import type { Queryable, SqlChange } from './sql-changes.ts';
 
 export interface TableName {

@@ -1,6 +1,6 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import { isSingleStatement, sqlTokens } from '../../../remote/starrocks/split-statements.ts';
+import { sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import { isSingleStatement, sqlTokens } from '../../../remote/starrocks/session/split-statements.ts';
 import type { SqlChange } from './sql-changes.ts';
 import type { TableName } from './tables-and-views.ts';
 

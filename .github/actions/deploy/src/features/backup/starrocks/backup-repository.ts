@@ -7,12 +7,12 @@ import {
 } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../../base/error.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
-import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
-import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import type { FrontendUpload } from '../../../remote/starrocks/storage-check.ts';
-import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
+import { usesMachineCredentials } from '../../../remote/starrocks/object-storage/object-storage.ts';
+import type { FrontendUpload } from '../../../remote/starrocks/object-storage/storage-check.ts';
+import type { VolumeSettings } from '../../../remote/starrocks/object-storage/storage-volume.ts';
+import type { ClusterSql } from '../../../remote/starrocks/session/cluster-sql.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 
 /**
  * Returns the properties that StarRocks needs to reach the bucket.

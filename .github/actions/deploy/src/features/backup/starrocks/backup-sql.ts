@@ -1,6 +1,6 @@
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import type { ClusterSql } from '../../../remote/starrocks/session/cluster-sql.ts';
+import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
+import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 
 /** The SQL session of a backup or a restore. */
 export type BackupSql = Pick<ClusterSql, 'query' | 'ofLeader' | 'once' | 'close'>;

@@ -1,8 +1,8 @@
 import { DeployError } from '../../../base/error.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
-import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import { type VolumeSettings, volumeLocation } from '../../../remote/starrocks/storage-volume.ts';
+import { type VolumeSettings, volumeLocation } from '../../../remote/starrocks/object-storage/storage-volume.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 import { repositoryProperties, sameFolder } from './backup-repository.ts';
 import type { BackupSql } from './backup-sql.ts';
 

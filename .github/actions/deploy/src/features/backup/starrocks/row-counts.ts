@@ -1,5 +1,5 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 import {
   EMPTY_PARTITION_VERSION,
   isRowCountStillValid,

@@ -1,8 +1,8 @@
 import type { Database } from '../../../remote/starrocks/databases.ts';
-import { showRunningTransactionsStatement } from '../../../remote/starrocks/open-transactions.ts';
-import { parseJobColumn } from '../../../remote/starrocks/routine-load-rows.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { showRunningTransactionsStatement } from '../../../remote/starrocks/loads/open-transactions.ts';
+import { parseJobColumn } from '../../../remote/starrocks/loads/routine-load-rows.ts';
+import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
+import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 import type { SnapshotOffsets } from '../decide/decide-backup.ts';
 import type { LoadOffsets, OffsetBounds } from '../decide/manifest.ts';
 import { showRoutineLoadsStatement } from '../definitions/routine-loads.ts';

@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { ClusterNode, ClusterView } from '../cluster-view.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import type { ClusterStatusRows } from '../status-rows.ts';
+import type { ClusterStatusRows } from '../nodes/status-rows.ts';
 import type { World } from '../world.ts';
 
 /**

@@ -1,5 +1,4 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { blacklistedIds } from '../blacklists.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -7,11 +6,12 @@ import {
   isContainerUpToDate,
   isSelectedAndReachable,
 } from '../cluster-view.ts';
-import { confPath } from '../live-changes.ts';
-import { isServing } from '../node-state.ts';
-import type { Container } from '../observed-machine.ts';
-import { nodeHostAndPort } from '../placement.ts';
-import { settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
+import type { Container } from '../machines/observed-machine.ts';
+import { blacklistedIds } from '../nodes/blacklists.ts';
+import { isServing } from '../nodes/node-state.ts';
+import { nodeHostAndPort } from '../nodes/placement.ts';
+import { confPath } from '../settings/live-changes.ts';
+import { settingDriftOfNode, withSettingDriftCleared } from '../settings/setting-drift.ts';
 import { type LiveSettingChange, nodeKey, type World } from '../world.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 

@@ -1,7 +1,7 @@
 import type { ClusterView } from '../cluster-view.ts';
-import { formerFrontendsWithMetadata } from '../former-frontends.ts';
-import { findTraceOfCluster } from '../member-state.ts';
-import { hasNoNodes } from '../placement.ts';
+import { formerFrontendsWithMetadata } from '../nodes/former-frontends.ts';
+import { findTraceOfCluster } from '../nodes/member-state.ts';
+import { hasNoNodes } from '../nodes/placement.ts';
 
 /**
  * Returns why no new cluster may be created: a machine has traces of an earlier one, or does not answer; else null. A

@@ -2,10 +2,10 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { allBackends, allFrontends } from '../cluster-view.ts';
 import { whyNodeDoesNotCount } from '../health/cluster-health.ts';
-import { isDown, isDownOrDead, isServing } from '../node-state.ts';
-import type { Vote, Voter } from '../quorum.ts';
-import { namedRoleOf, quorumOf } from '../quorum.ts';
-import type { FrontendRow } from '../status-rows.ts';
+import { isDown, isDownOrDead, isServing } from '../nodes/node-state.ts';
+import type { Vote, Voter } from '../nodes/quorum.ts';
+import { namedRoleOf, quorumOf } from '../nodes/quorum.ts';
+import type { FrontendRow } from '../nodes/status-rows.ts';
 import type { GateNode, GateNodes } from './gate-subjects.ts';
 
 const frontendWithKey = (v: ClusterView, key: string): FeNode | undefined =>

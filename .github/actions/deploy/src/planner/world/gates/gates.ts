@@ -1,7 +1,7 @@
 import { allFrontends, type ClusterView } from '../cluster-view.ts';
-import { movedBackends } from '../moved-machines.ts';
-import { hasMetadataOfDroppedFe } from '../node-data.ts';
-import { whyDataIsNeeded } from '../other-replicas.ts';
+import { hasMetadataOfDroppedFe } from '../disks/node-data.ts';
+import { movedBackends } from '../machines/moved-machines.ts';
+import { whyDataIsNeeded } from '../replicas/other-replicas.ts';
 import { whyFoundingIsForbidden } from './founding.ts';
 import {
   whyFrontendCannotBeDropped,

@@ -9,11 +9,11 @@ import {
   isComputeNode,
   isSelectedAndReachable,
 } from '../cluster-view.ts';
-import { isShownAlive } from '../member-state.ts';
-import { describeUnmountedDisks } from '../node-advice.ts';
-import { isCrashLooping, isDownOrDead, isServing, lacksData } from '../node-state.ts';
-import { countReplicasLeft, standInBackends } from '../other-replicas.ts';
-import { countTabletsIn, countUnhealthyTablets, type TabletGroup, tabletsOnBackend } from '../replica-map.ts';
+import { isShownAlive } from '../nodes/member-state.ts';
+import { describeUnmountedDisks } from '../nodes/node-advice.ts';
+import { isCrashLooping, isDownOrDead, isServing, lacksData } from '../nodes/node-state.ts';
+import { countReplicasLeft, standInBackends } from '../replicas/other-replicas.ts';
+import { countTabletsIn, countUnhealthyTablets, type TabletGroup, tabletsOnBackend } from '../replicas/replica-map.ts';
 import type { GateNode, GateNodes } from './gate-subjects.ts';
 
 /** Returns the BEs that are up and not draining, except those with one of these `address/service` keys. */

@@ -1,10 +1,10 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { allBackends, type BeNode, type ClusterView, unhealthyTabletBaseline } from '../cluster-view.ts';
-import { isShownAlive } from '../member-state.ts';
 import { memoize } from '../memoize.ts';
-import { isDown } from '../node-state.ts';
-import { countReplicasLeft } from '../other-replicas.ts';
-import { countTabletsIn, replicasToKeepUp, type TabletGroup, tablesOfGroups } from '../replica-map.ts';
+import { isShownAlive } from '../nodes/member-state.ts';
+import { isDown } from '../nodes/node-state.ts';
+import { countReplicasLeft } from '../replicas/other-replicas.ts';
+import { countTabletsIn, replicasToKeepUp, type TabletGroup, tablesOfGroups } from '../replicas/replica-map.ts';
 
 /** Why the tablets do not let BEs stop. */
 export interface ReplicaObstacle {

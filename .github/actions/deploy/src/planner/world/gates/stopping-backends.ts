@@ -1,6 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
-import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../blacklists.ts';
 import {
   allBackends,
   allFrontends,
@@ -10,10 +9,11 @@ import {
   isComputeNode,
   undeclaredBackendMembers,
 } from '../cluster-view.ts';
-import { isShownAlive, unaskedLivingFrontends } from '../member-state.ts';
 import { memoize } from '../memoize.ts';
-import { isDown, isServing } from '../node-state.ts';
-import { awaitsTabletReport, standInBackends } from '../other-replicas.ts';
+import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../nodes/blacklists.ts';
+import { isShownAlive, unaskedLivingFrontends } from '../nodes/member-state.ts';
+import { isDown, isServing } from '../nodes/node-state.ts';
+import { awaitsTabletReport, standInBackends } from '../replicas/other-replicas.ts';
 import type { GateNodes } from './gate-subjects.ts';
 import { findReplicaObstacle, type ReplicaObstacle } from './needed-replicas.ts';
 

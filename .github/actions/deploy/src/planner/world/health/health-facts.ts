@@ -11,16 +11,16 @@ import {
 } from '#compiler/health/health-check.ts';
 import { healthSettingReader } from '#compiler/health/health-checks.ts';
 import { callsItselfLeader } from '#compiler/health/recovery-checks.ts';
-import { clockOffsetFromFrontends } from '../clocks.ts';
 import type { ClusterNode, ClusterView, FeNode, Fleet } from '../cluster-view.ts';
-import { leaderRow } from '../member-rows.ts';
-import { missingMountsOf } from '../missing-mounts.ts';
-import { isAnswering } from '../node-state.ts';
-import { findOlderCopy } from '../older-copies.ts';
-import { isComputeService } from '../placement.ts';
-import { tablesBelowDefaultReplicas } from '../replica-counts.ts';
-import { qualifiedTableName } from '../replica-map.ts';
-import type { BackendRow, FrontendRow } from '../status-rows.ts';
+import { missingMountsOf } from '../disks/missing-mounts.ts';
+import { findOlderCopy } from '../disks/older-copies.ts';
+import { clockOffsetFromFrontends } from '../machines/clocks.ts';
+import { leaderRow } from '../nodes/member-rows.ts';
+import { isAnswering } from '../nodes/node-state.ts';
+import { isComputeService } from '../nodes/placement.ts';
+import type { BackendRow, FrontendRow } from '../nodes/status-rows.ts';
+import { tablesBelowDefaultReplicas } from '../replicas/replica-counts.ts';
+import { qualifiedTableName } from '../replicas/replica-map.ts';
 import { errorAnswerOf, nodeKey, type World } from '../world.ts';
 
 type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;

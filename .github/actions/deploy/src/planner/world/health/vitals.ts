@@ -6,10 +6,10 @@ import { MANY_CONNECTIONS_OF_A_USER } from '#compiler/health/frontend-checks.ts'
 import { DOES_NOT_APPLY, type NodeFacts, sampleValue } from '#compiler/health/health-check.ts';
 import { healthSettingNames } from '#compiler/health/health-checks.ts';
 import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
-import type { ConfTexts } from '../conf-sources.ts';
-import { parseCompiledConf } from '../conf-values.ts';
-import { isAnswering } from '../node-state.ts';
-import { confOf, type RunningSettings } from '../setting-drift.ts';
+import { isAnswering } from '../nodes/node-state.ts';
+import type { ConfTexts } from '../settings/conf-sources.ts';
+import { parseCompiledConf } from '../settings/conf-values.ts';
+import { confOf, type RunningSettings } from '../settings/setting-drift.ts';
 import { isAtConnectionLimit, type NodeVitals, type World } from '../world.ts';
 
 /**

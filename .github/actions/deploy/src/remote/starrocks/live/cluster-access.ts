@@ -2,14 +2,14 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
-import { deployMarkerOfOtherCluster } from '../../../planner/world/unmatched-members.ts';
+import { deployMarkerOfOtherCluster } from '../../../planner/world/nodes/unmatched-members.ts';
 import { isAtConnectionLimit, isNodeResponding, nodeKey, type World } from '../../../planner/world/world.ts';
-import type { SqlConnection } from '../client.ts';
 import { type FeQueryOptions, type MachineRoute, queryFeOrFailureReason, sqlAccessToFe } from '../cluster-state.ts';
-import { FeChoice } from '../fe-choice.ts';
-import { logInToFe } from '../login.ts';
-import { ANSWERED_BY_LEADER } from '../session-variables.ts';
-import { errorMessageWithoutPeriod, SqlFailure } from '../sql-failure.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { FeChoice } from '../session/fe-choice.ts';
+import { logInToFe } from '../session/login.ts';
+import { ANSWERED_BY_LEADER } from '../session/session-variables.ts';
+import { errorMessageWithoutPeriod, SqlFailure } from '../session/sql-failure.ts';
 import { type LeaderConnections, withLeaderConnections } from '../tablets/each-table.ts';
 import { FrontendRoster } from './frontend-roster.ts';
 

@@ -1,5 +1,5 @@
-import type { BackendRow } from '../../../planner/world/status-rows.ts';
-import { readNodeMetrics } from '../read-metrics.ts';
+import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
+import { readNodeMetrics } from '../nodes/read-metrics.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 /** TabletUpdates::_set_error alone puts a replica into error state, and counts that. A restart of the BE ends both. */

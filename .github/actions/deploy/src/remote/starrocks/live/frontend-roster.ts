@@ -1,7 +1,7 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { frontendsToAsk } from '../../../planner/world/frontends-to-ask.ts';
-import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
+import { frontendsToAsk } from '../../../planner/world/nodes/frontends-to-ask.ts';
+import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows.ts';
 import type { World } from '../../../planner/world/world.ts';
 
 /** Says which FEs a run may ask: the declared ones, and the members that leave the cluster. */

@@ -6,13 +6,13 @@ import {
   type LoadKind,
   loadNames,
   withLoadListings,
-} from '../../../planner/world/load-jobs.ts';
+} from '../../../planner/world/loads/load-jobs.ts';
 import type { LoadStatement } from '../../../planner/world/sql-operations.ts';
 import type { World } from '../../../planner/world/world.ts';
-import { LIST_VIEW_REFRESHES, LOAD_LISTINGS, parseStoppedViews } from '../read-load-jobs.ts';
-import { parseStoppedLoads } from '../routine-load-rows.ts';
-import type { SqlRow } from '../rows.ts';
-import { bareStarRocksErrorText, classifySqlError } from '../sql-failure.ts';
+import { LIST_VIEW_REFRESHES, LOAD_LISTINGS, parseStoppedViews } from '../loads/read-load-jobs.ts';
+import { parseStoppedLoads } from '../loads/routine-load-rows.ts';
+import type { SqlRow } from '../session/rows.ts';
+import { bareStarRocksErrorText, classifySqlError } from '../session/sql-failure.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 type LeaderAccess = Pick<ClusterAccess, 'askLeader' | 'wayToBackends'>;

@@ -3,14 +3,14 @@ import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/co
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
 import { allFrontends, readOnlyView } from '../../../planner/world/cluster-view.ts';
+import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows.ts';
+import { withBackendAddressesFromConfig } from '../../../planner/world/nodes/unmatched-members.ts';
 import { runsReleaseAtLeast } from '../../../planner/world/operation.ts';
-import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
-import { withBackendAddressesFromConfig } from '../../../planner/world/unmatched-members.ts';
 import type { World } from '../../../planner/world/world.ts';
-import { type BlacklistKind, observeBlacklist } from '../blacklist.ts';
 import { type MachineRoute, observeCluster } from '../cluster-state.ts';
-import { FeChoice } from '../fe-choice.ts';
-import { observeRunningJobs, type RunningJobs } from '../running-jobs.ts';
+import { observeRunningJobs, type RunningJobs } from '../loads/running-jobs.ts';
+import { type BlacklistKind, observeBlacklist } from '../nodes/blacklist.ts';
+import { FeChoice } from '../session/fe-choice.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 /** Reads the FEs' view of the cluster: its members, the blacklists, and the jobs that run. */

@@ -1,20 +1,20 @@
 import type { BeService, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
-import { servicePlacementsOf } from '../../../planner/world/placement.ts';
-import { isBackendAt } from '../../../planner/world/status-rows.ts';
-import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/virtual-ip.ts';
+import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/machines/virtual-ip.ts';
+import { servicePlacementsOf } from '../../../planner/world/nodes/placement.ts';
+import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
 import { type NodeAnswer, nodeKey, reachedMachines, type World } from '../../../planner/world/world.ts';
 import { isPortClosed } from '../../ssh/tcp.ts';
-import { readBucketHealth } from '../bucket-health.ts';
 import { type MachineRoute, probeNode, queryFeOrFailureReason } from '../cluster-state.ts';
 import { isUserDatabase, readExistingTables } from '../databases.ts';
-import { checkDataIsAtEndpoint } from '../endpoint-change.ts';
-import { readOwnRole } from '../fe-role.ts';
-import type { FeConnectionSettings } from '../login.ts';
-import { connectToFirstReachable } from '../retry.ts';
-import { checkStorage } from '../storage-check.ts';
-import type { VolumeSettings } from '../storage-volume.ts';
+import { readOwnRole } from '../nodes/fe-role.ts';
+import { readBucketHealth } from '../object-storage/bucket-health.ts';
+import { checkDataIsAtEndpoint } from '../object-storage/endpoint-change.ts';
+import { checkStorage } from '../object-storage/storage-check.ts';
+import type { VolumeSettings } from '../object-storage/storage-volume.ts';
+import type { FeConnectionSettings } from '../session/login.ts';
+import { connectToFirstReachable } from '../session/retry.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 /** An address at which new clients connect. */

@@ -1,10 +1,15 @@
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
-import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/placement.ts';
-import type { RunningSettings } from '../../../planner/world/setting-drift.ts';
+import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/nodes/placement.ts';
+import type { RunningSettings } from '../../../planner/world/settings/setting-drift.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason, queryFeOrNull } from '../cluster-state.ts';
-import { readBeSettings, readFeSettings, readMutableBeSettings, readUpgradeSettings } from '../read-settings.ts';
+import {
+  readBeSettings,
+  readFeSettings,
+  readMutableBeSettings,
+  readUpgradeSettings,
+} from '../settings/read-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 /** Reads the settings with which the nodes run. */

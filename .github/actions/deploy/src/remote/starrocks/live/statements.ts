@@ -2,24 +2,24 @@ import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
+import { statementWithRegisteredAddress } from '../../../planner/world/nodes/unmatched-members.ts';
 import type { BlacklistStatement, LoadStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
-import { isBackendAt } from '../../../planner/world/status-rows.ts';
-import { statementWithRegisteredAddress } from '../../../planner/world/unmatched-members.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { applyStatement, handLeadershipOver } from '../apply-statement.ts';
-import { changeBlacklist } from '../blacklist.ts';
 import { sqlAccessToFe } from '../cluster-state.ts';
 import type { Database } from '../databases.ts';
-import { FeChoice } from '../fe-choice.ts';
+import { readOpenTransactions } from '../loads/open-transactions.ts';
+import { type ProgressAndAbortOptions, RunningLoadsWaiter } from '../loads/running-jobs.ts';
+import { changeBlacklist } from '../nodes/blacklist.ts';
+import { replaceLeader } from '../nodes/replace-leader.ts';
+import { FeChoice } from '../session/fe-choice.ts';
 import {
   applyLiveSettings,
   applySettingsToOneFe,
   applySettingsWithRollback,
   type NodeHealth,
-} from '../live-settings.ts';
-import { readOpenTransactions } from '../open-transactions.ts';
-import { replaceLeader } from '../replace-leader.ts';
-import { type ProgressAndAbortOptions, RunningLoadsWaiter } from '../running-jobs.ts';
+} from '../settings/live-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import type { LiveMembers } from './members.ts';
 import type { LiveProbes } from './probes.ts';

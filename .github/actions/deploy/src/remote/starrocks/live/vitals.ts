@@ -2,16 +2,16 @@ import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#c
 import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
 import { healthMetricNames } from '#compiler/health/health-checks.ts';
 import { type BeNode, type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';
-import type { ConfTexts } from '../../../planner/world/conf-sources.ts';
 import { declaredConfKeys, servesTls, shouldListConnections } from '../../../planner/world/health/vitals.ts';
-import { isContainerRunning } from '../../../planner/world/node-state.ts';
+import { isContainerRunning } from '../../../planner/world/nodes/node-state.ts';
+import type { ConfTexts } from '../../../planner/world/settings/conf-sources.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
-import { readCertificateExpiry } from '../read-certificate.ts';
-import { readBeMetrics, readNodeMetrics } from '../read-metrics.ts';
-import { readBeSettings } from '../read-settings.ts';
-import { errorMessageWithoutPeriod } from '../sql-failure.ts';
-import { readUserConnections } from '../user-connections.ts';
+import { readCertificateExpiry } from '../nodes/read-certificate.ts';
+import { readBeMetrics, readNodeMetrics } from '../nodes/read-metrics.ts';
+import { readUserConnections } from '../nodes/user-connections.ts';
+import { errorMessageWithoutPeriod } from '../session/sql-failure.ts';
+import { readBeSettings } from '../settings/read-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 type VitalsOfNode = readonly [key: string, vitals: NodeVitals];

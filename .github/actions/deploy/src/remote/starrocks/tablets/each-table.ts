@@ -1,11 +1,11 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
-import { withBatchedReads } from '../batched-reads.ts';
-import type { SqlConnection } from '../client.ts';
 import { listDatabases, readDataTables } from '../databases.ts';
 import { FORWARD_TO_LEADER } from '../probe-statements.ts';
-import type { ListedDataTable } from '../replicas.ts';
-import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
-import { SqlSession } from '../sql-session.ts';
+import type { ListedDataTable } from '../replicas/replicas.ts';
+import { withBatchedReads } from '../session/batched-reads.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
+import { SqlSession } from '../session/sql-session.ts';
 
 /** Opens a connection that the leader answers, because a follower may lag. Its owner closes it. */
 export type OpenLeaderConnection = () => Promise<SqlConnection>;

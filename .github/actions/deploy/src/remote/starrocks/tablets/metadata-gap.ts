@@ -1,12 +1,12 @@
 import { groupBy } from '../../../base/group-by.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import type { LaggingPartition, MetadataGap, UnknownTablets } from '../../../planner/world/recovery-types.ts';
-import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
-import type { SqlConnection } from '../client.ts';
-import { readIdCounters } from '../id-counters.ts';
-import { type ListedDataTable, parseTablePartitions, sanitizeNumericId } from '../replicas.ts';
-import { type SqlRow, SqlRowReader } from '../rows.ts';
-import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
+import type { LaggingPartition, MetadataGap, UnknownTablets } from '../../../planner/world/recovery/recovery-types.ts';
+import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
+import { readIdCounters } from '../recovery/id-counters.ts';
+import { type ListedDataTable, parseTablePartitions, sanitizeNumericId } from '../replicas/replicas.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { type SqlRow, SqlRowReader } from '../session/rows.ts';
+import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
 import { isTableOfUser, type LeaderConnections, listDataTables, queryEachTable } from './each-table.ts';
 
 /*

@@ -1,19 +1,19 @@
+import { hasTabletsToDrain } from '../../../planner/world/nodes/member-rows.ts';
+import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
 import {
   COLOCATE_SETTINGS,
   type DrainFacts,
   type DrainHold,
   type OpenTransaction,
-} from '../../../planner/world/drain-facts.ts';
-import { hasTabletsToDrain } from '../../../planner/world/member-rows.ts';
-import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
-import type { BackendRow } from '../../../planner/world/status-rows.ts';
-import type { SqlConnection } from '../client.ts';
-import { listColocationGroups } from '../colocation-groups.ts';
+} from '../../../planner/world/replicas/drain-facts.ts';
+import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import { type Database, listDatabases } from '../databases.ts';
-import { databasesOf, readOpenTransactions, readTableIdsOfTransaction } from '../open-transactions.ts';
-import { readFeSettingsLike } from '../read-settings.ts';
-import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
-import { readTabletCloneError } from '../table-replicas.ts';
+import { databasesOf, readOpenTransactions, readTableIdsOfTransaction } from '../loads/open-transactions.ts';
+import { listColocationGroups } from '../replicas/colocation-groups.ts';
+import { readTabletCloneError } from '../replicas/table-replicas.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
+import { readFeSettingsLike } from '../settings/read-settings.ts';
 import type { LeaderConnections } from './each-table.ts';
 import { readRecycledTablets } from './recycled-tablets.ts';
 import { readStrandedTablets } from './stranded-tablets.ts';

@@ -1,6 +1,6 @@
 import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import { qualifiedTableName, type ReplicaMap, type TabletGroup } from '../../../planner/world/replica-map.ts';
-import type { ListedDataTable } from '../replicas.ts';
+import { qualifiedTableName, type ReplicaMap, type TabletGroup } from '../../../planner/world/replicas/replica-map.ts';
+import type { ListedDataTable } from '../replicas/replicas.ts';
 import { isTableOfUser, type LeaderConnections, queryEachTable } from './each-table.ts';
 import { type SweepContext, TableTablets, type TabletWithReplicas } from './table-tablets.ts';
 

@@ -1,9 +1,9 @@
 import type { TabletsByTable, TabletTroubles } from '#compiler/health/health-check.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
-import type { BackendRow } from '../../../planner/world/status-rows.ts';
-import type { SqlConnection } from '../client.ts';
-import type { ListedDataTable } from '../replicas.ts';
+import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
+import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
+import type { ListedDataTable } from '../replicas/replicas.ts';
+import type { SqlConnection } from '../session/client.ts';
 import { HURRIED, isTableOfUser, type LeaderConnections, queryEachTable } from './each-table.ts';
 import type { TabletStatistic } from './statistic.ts';
 import { readSweepContext, TableTablets, type TabletReplica } from './table-tablets.ts';

@@ -1,8 +1,8 @@
-import { type DrainHold, RECYCLE_SETTINGS } from '../../../planner/world/drain-facts.ts';
-import { hasTabletsToDrain } from '../../../planner/world/member-rows.ts';
-import type { BackendRow } from '../../../planner/world/status-rows.ts';
-import { readFeSettingsLike } from '../read-settings.ts';
-import { parseBackendRows } from '../rows.ts';
+import { hasTabletsToDrain } from '../../../planner/world/nodes/member-rows.ts';
+import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
+import { type DrainHold, RECYCLE_SETTINGS } from '../../../planner/world/replicas/drain-facts.ts';
+import { parseBackendRows } from '../session/rows.ts';
+import { readFeSettingsLike } from '../settings/read-settings.ts';
 import { type LeaderConnections, listDataTables, queryEachTable } from './each-table.ts';
 import { plainSweepContext, TableTablets } from './table-tablets.ts';
 

@@ -1,9 +1,9 @@
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import type { TabletTotals } from '../../../planner/world/replica-map.ts';
-import type { SqlConnection } from '../client.ts';
-import { sanitizeNumericId } from '../replicas.ts';
-import { type SqlRow, SqlRowReader, unreadableAnswerError } from '../rows.ts';
-import { emptyRowsOnNotFoundError, SqlFailure } from '../sql-failure.ts';
+import type { TabletTotals } from '../../../planner/world/replicas/replica-map.ts';
+import { sanitizeNumericId } from '../replicas/replicas.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { type SqlRow, SqlRowReader, unreadableAnswerError } from '../session/rows.ts';
+import { emptyRowsOnNotFoundError, SqlFailure } from '../session/sql-failure.ts';
 import { isTableOfUser } from './each-table.ts';
 
 /*

@@ -1,11 +1,11 @@
 import { groupBy } from '../../../base/group-by.ts';
-import type { DrainHold, TableInDatabase } from '../../../planner/world/drain-facts.ts';
-import { hasTabletsToDrain } from '../../../planner/world/member-rows.ts';
-import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
-import type { BackendRow } from '../../../planner/world/status-rows.ts';
-import type { SqlConnection } from '../client.ts';
-import type { ListedDataTable } from '../replicas.ts';
-import { parseBackendRows } from '../rows.ts';
+import { hasTabletsToDrain } from '../../../planner/world/nodes/member-rows.ts';
+import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
+import type { DrainHold, TableInDatabase } from '../../../planner/world/replicas/drain-facts.ts';
+import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
+import type { ListedDataTable } from '../replicas/replicas.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { parseBackendRows } from '../session/rows.ts';
 import { HURRIED, type LeaderConnections, listDataTables, queryEachTable } from './each-table.ts';
 import { plainSweepContext, TableTablets, type TabletReplica } from './table-tablets.ts';
 

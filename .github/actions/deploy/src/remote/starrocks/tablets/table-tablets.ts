@@ -1,7 +1,6 @@
 import { groupBy } from '../../../base/group-by.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import type { BackendRow } from '../../../planner/world/status-rows.ts';
-import type { SqlConnection } from '../client.ts';
+import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
 import type { Database } from '../databases.ts';
 import {
   type DataTable,
@@ -10,9 +9,10 @@ import {
   quotedTableName,
   sanitizeNumericId,
   type TablePartition,
-} from '../replicas.ts';
-import { type SqlRow, SqlRowReader } from '../rows.ts';
-import { emptyRowsOnNotFoundError, SqlFailure } from '../sql-failure.ts';
+} from '../replicas/replicas.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { type SqlRow, SqlRowReader } from '../session/rows.ts';
+import { emptyRowsOnNotFoundError, SqlFailure } from '../session/sql-failure.ts';
 import { REPLICAS_PER_STATEMENT } from './each-table.ts';
 import type { TabletStatistic } from './statistic.ts';
 

@@ -1,0 +1,85 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { takesNewConfLive } from '../../world/by-sql/settings.ts';
+import {
+  type BeNode,
+  type ClusterView,
+  type FeNode,
+  frontendRoleDiffers,
+  isContainerUpToDate,
+  isFrontend,
+  isSelectedAndReachable,
+  staleFiles,
+} from '../../world/cluster-view.ts';
+import { handMadeContainerOf } from '../../world/machines/observed-machine.ts';
+import { isContainerRunning } from '../../world/nodes/node-state.ts';
+import type { Operation } from '../../world/operation.ts';
+import type { PlannerDecision, Step } from '../../world/step.ts';
+import { keepsOldContainerDefinition } from '../releases/upgrade.ts';
+import { runStepsDecisionOrNull } from '../rule.ts';
+import { filesReplaceableWithoutRestart } from '../settings/without-restart.ts';
+import { machineStep, pullImageOperation, uploadFilesOperation } from '../step-builders.ts';
+
+/** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
+export function uploadFilesAndPullImagesRule(view: ClusterView): PlannerDecision | null {
+  const chosenNodes = [...view.frontends, ...view.backends].filter(isSelectedAndReachable);
+  const unpreparedNodes = chosenNodes.filter(node => needsImage(view, node) || needsUpload(view, node));
+  const nodesByAddress = groupBy(unpreparedNodes, node => node.host.address);
+
+  const steps = view.desired.hosts.flatMap(
+    host => prepareStep(view, host, nodesByAddress.get(host.address) ?? []) ?? [],
+  );
+  return runStepsDecisionOrNull('upload the files and pull the images', steps);
+}
+
+/** Returns the step that brings to the machine what these of its nodes lack; null if there are no such nodes. */
+function prepareStep(view: ClusterView, host: CompiledHost, nodes: readonly (FeNode | BeNode)[]): Step | null {
+  const machine = nodes[0]?.machine;
+  if (machine == null) return null;
+
+  const reasons: string[] = [];
+  const operations: Operation[] = [];
+
+  if (nodes.some(node => needsUpload(view, node))) {
+    const staleCount = staleFiles(host, machine).length;
+    reasons.push(staleCount === 0 ? 'the upload is missing' : plural(staleCount, 'file differs', 'files differ'));
+    operations.push(uploadFilesOperation(host));
+  }
+
+  const missingImages = new Set(nodes.filter(node => needsImage(view, node)).map(node => node.service.image));
+  for (const image of missingImages) {
+    reasons.push(`${image} is missing`);
+    operations.push(pullImageOperation(host, image));
+  }
+
+  return machineStep(host.address, 'prepare', reasons.join(', '), operations);
+}
+
+/** Whether this run may start or restart the node with its declared container definition. */
+function mayStartWithNewDefinition(view: ClusterView, node: FeNode | BeNode): boolean {
+  if (isFrontend(node) && frontendRoleDiffers(node)) return true;
+  if (isContainerUpToDate(node) && isContainerRunning(node)) return false;
+
+  // A node that is no member serves no client, so no outage holds it back.
+  return node.row === null || !keepsOldContainerDefinition(view, node);
+}
+
+const needsImage = (view: ClusterView, node: FeNode | BeNode): boolean =>
+  mayStartWithNewDefinition(view, node) && !node.machine?.image_ids_by_reference[node.service.image];
+
+/**
+ * Whether the host's files must be uploaded: to start or adopt this node, or to replace files that need no restart. A
+ * start takes its files from the upload even if none differs.
+ */
+function needsUpload(view: ClusterView, node: FeNode | BeNode): boolean {
+  const { host, service, machine } = node;
+  if (machine === null || machine.staged_digests.includes(host.digest)) return false;
+
+  return (
+    mayStartWithNewDefinition(view, node) ||
+    handMadeContainerOf(machine, service.name) !== null ||
+    takesNewConfLive(view, node) ||
+    filesReplaceableWithoutRestart(view, host, machine).length > 0
+  );
+}

@@ -1,0 +1,290 @@
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import {
+  type Advice,
+  anyOf,
+  command,
+  DEPLOY,
+  manualWay,
+  phrase,
+  type RemedyPhrase,
+  way,
+  worded,
+  yamlKey,
+  yamlLine,
+} from '#compiler/health/way-out.ts';
+import { seriesOf } from '#compiler/releases/release-table.ts';
+import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
+import { type ClusterNode, type ClusterView, type FeNode, frontendRoleDiffers } from '../../world/cluster-view.ts';
+import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';
+import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
+import {
+  awaitsFirstHeartbeat,
+  isAnswering,
+  isCrashLooping,
+  isDownOrDead,
+  isFrontendWithoutMetadata,
+} from '../../world/nodes/node-state.ts';
+import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
+import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
+import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
+import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
+import type { VersionChange } from './release-turns.ts';
+import {
+  isNewerThanDeclared,
+  nodesOfOtherRelease,
+  otherReleasesOf,
+  pendingVersionChange,
+  releaseAt,
+  rollsBackByRejoining,
+} from './release-turns.ts';
+
+/** Returns all reasons why the release cannot change now; [] if it can. */
+export function versionProblems(view: ClusterView): Refusal[] {
+  const change = pendingVersionChange(view);
+  // A lost majority must be recovered first, whatever the release.
+  if (change === null || isMajorityLost(view)) return [];
+
+  const mixedReleases = mixedReleasesProblem(view, change);
+  if (mixedReleases !== null) return [mixedReleases];
+
+  return [
+    ...pathProblems(view),
+    ...partialRunProblems(view, change),
+    ...absentMachineProblems(view, change),
+    ...otherChangeProblems(view, change),
+  ];
+}
+
+/** Refuses a downgrade of the FEs while a BE needs an upgrade, because the two directions have opposite orders. */
+function mixedReleasesProblem(view: ClusterView, { direction, fromRelease }: VersionChange): Refusal | null {
+  const { version } = view.desired;
+  const olderBackend = nodesOfOtherRelease(view, view.backends).find(
+    node => !isNewerThanDeclared(view, releaseAt(node) ?? version),
+  );
+  if (direction !== 'downgrade' || olderBackend === undefined) return null;
+
+  return planProblem(
+    'E_VERSION_MIXED',
+    olderBackend.host.address,
+    `cluster.yaml says ${version}; an FE runs ${fromRelease}, and ${olderBackend.key} runs ${releaseAt(olderBackend)}.`,
+    way`${setRelease(fromRelease)}, and ${DEPLOY} that first.`,
+  );
+}
+
+function partialRunProblems({ request, desired }: ClusterView, { fromRelease }: VersionChange): Refusal[] {
+  const coversWholeCluster = request.hosts === null && request.service === null;
+  if (coversWholeCluster) return [];
+
+  const message = `The change from ${fromRelease} to ${desired.version} must cover all machines, not only some of them.`;
+  return [planProblem('E_VERSION_PART', null, message, way`${DEPLOY} to all hosts and services.`)];
+}
+
+function absentMachineProblems(view: ClusterView, { fromRelease }: VersionChange): Refusal[] {
+  const { version, hosts } = view.desired;
+  const absentHosts = hosts.filter(host => view.world.hosts[host.address]?.known !== true);
+
+  return absentHosts.map(host =>
+    planProblem(
+      'E_VERSION_AWAY',
+      host.address,
+      `The change from ${fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyMachineIsUnseen(view, host.address)}.`,
+      anyOf(adviceForAbsentMachine(host, view), adviceForNodesLeftStopped(view)),
+    ),
+  );
+}
+
+function otherChangeProblems(view: ClusterView, change: VersionChange): Refusal[] {
+  const otherChanges = otherPendingChanges(view);
+
+  // One order for all: a person who follows two opposite hints deploys neither change.
+  const isReleaseFirst = hasReleaseChangeBegun(view) || otherChanges.every(({ kind }) => kind === 'role');
+
+  return otherChanges.map(otherChange =>
+    planProblem(
+      'E_VERSION_AND_MORE',
+      otherChange.node.host.address,
+      `The release changes from ${change.fromRelease} to ${view.desired.version}, and at the same time ${otherChange.node.key} ${OTHER_CHANGE_TEXTS[otherChange.kind]}.`,
+      adviceToSeparateChanges(change, otherChange, isReleaseFirst),
+    ),
+  );
+}
+
+/** A refused deploy starts nothing, although clients may need these nodes while a machine is away. null if all run. */
+function adviceForNodesLeftStopped(view: ClusterView): Advice | null {
+  const stoppedNodes = [...view.frontends, ...view.backends].filter(node => node.state.process === 'stopped');
+  if (stoppedNodes.length === 0) return null;
+
+  const addresses = new Set(stoppedNodes.map(({ host }) => host.address));
+  const start = command('start', { host: [...addresses].join(',') });
+  const keys = stoppedNodes.map(({ key }) => key);
+  return way`Down too: ${abbreviateList(keys, 5)}. Start ${keys.length === 1 ? 'it' : 'them'} now with ${start}.`;
+}
+
+const hasReleaseChangeBegun = (view: ClusterView): boolean =>
+  [...view.frontends, ...view.backends].some(node => releaseAt(node) === view.desired.version);
+
+function adviceToSeparateChanges(
+  { fromRelease }: VersionChange,
+  { node, kind }: OtherChange,
+  isReleaseFirst: boolean,
+): Advice {
+  const undoEdit = kind === 'role' ? keepRole(node) : REVERT_EDIT;
+  const releaseFirst = phrase`${undoEdit}, and ${DEPLOY} the release first`;
+  const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
+
+  return isReleaseFirst
+    ? anyOf(way`${releaseFirst}.`, way`Or ${editFirst}.`)
+    : anyOf(way`${editFirst}.`, way`Or ${releaseFirst}.`);
+}
+
+const REVERT_EDIT = worded({ edit: 'revert' }, 'revert that edit for now');
+
+/** There may be no edit to revert: `recover` makes a follower of an observer. */
+function keepRole({ row }: ClusterNode): RemedyPhrase {
+  const isObserver = row !== null && 'role' in row && row.role === 'OBSERVER';
+  return phrase`write ${yamlLine('fe', isObserver ? 'observer' : 'follower')} at that host for now`;
+}
+
+export const setRelease = (release: string): RemedyPhrase =>
+  worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
+
+const stayOn = (release: string): Advice => way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
+
+/** Returns how an upgrade is rolled back that has left the cluster without a leader; null in any other cluster. */
+function adviceToRollBackWithoutLeader(view: ClusterView): Advice | null {
+  if (view.rows !== null) return null;
+
+  const followers = view.frontends.filter(votesByMetadata);
+  const newerFollowers = nodesOfOtherRelease(view, followers);
+  if (canElectLeaderWithout(view, newerFollowers))
+    return way`A leader with ${view.desired.version} can take the newer FEs back: run ${command('start')}, and ${DEPLOY} again.`;
+
+  const crashingPlaces = newerFollowers.filter(isCrashLooping).map(placeOfNode);
+  if (crashingPlaces.length === 0) return null;
+
+  const hosts = joinWithAnd(crashingPlaces.map(({ host }) => host));
+  const restoreCopy = {
+    remedies: crashingPlaces.map(place => ({ fix: 'restore-metadata-copy', ...place }) as const),
+    text: 'run `docker rm -f starrocks-fe` there, move the metadata folder aside, and give its name to the newest `.copy-…` beside it',
+  };
+  return way`If the FE on ${hosts} has never worked with the new release, ${restoreCopy}. Then ${DEPLOY}, and accept that older copy.`;
+}
+
+const hasNeverJoined = (node: FeNode): boolean => isFrontendWithoutMetadata(node) && awaitsFirstHeartbeat(node);
+
+/** A reason why a running release cannot change to the declared one. */
+interface PathObstacle {
+  readonly fromRelease: string;
+  readonly why: string;
+  readonly advice: Advice;
+}
+
+/** Returns the first reason for each running release that cannot change to the declared one. */
+function pathProblems(view: ClusterView): Refusal[] {
+  const frontendsKeepingMetadata = view.frontends.filter(
+    node => !rollsBackByRejoining(view, node) && !hasNeverJoined(node),
+  );
+  const obstacles = [
+    ...unreadableDataObstacles(view),
+    ...directChangeObstacles(view, 'fe', frontendsKeepingMetadata),
+    ...directChangeObstacles(view, 'be', view.backends),
+  ];
+
+  const isFirstOfItsRelease = (obstacle: PathObstacle) =>
+    obstacle === obstacles.find(({ fromRelease }) => fromRelease === obstacle.fromRelease);
+
+  return obstacles
+    .filter(isFirstOfItsRelease)
+    .map(({ fromRelease, why, advice }) =>
+      planProblem(
+        'E_VERSION_PATH',
+        null,
+        `StarRocks ${fromRelease} cannot change to ${view.desired.version}: ${why}.`,
+        advice,
+      ),
+    );
+}
+
+/** Returns an obstacle for each release of these nodes that StarRocks cannot change to the declared one in one step. */
+function directChangeObstacles(view: ClusterView, kind: 'fe' | 'be', nodes: readonly ClusterNode[]): PathObstacle[] {
+  return otherReleasesOf(view, nodes).flatMap(fromRelease => {
+    const obstacle = directVersionChangeObstacle(kind, fromRelease, view.desired.version);
+    if (obstacle === null) return [];
+
+    const rollBack = kind === 'fe' ? adviceToRollBackWithoutLeader(view) : null;
+    return [{ fromRelease, why: obstacle.why, advice: anyOf(rollBack, obstacle.advice, stayOn(fromRelease)) }];
+  });
+}
+
+/** Returns an obstacle to a downgrade if BEs have written data that the older release cannot read, or may have. */
+function unreadableDataObstacles(view: ClusterView): PathObstacle[] {
+  const newestRelease = otherReleasesOf(view, view.backends).at(-1);
+  if (newestRelease === undefined || !isNewerThanDeclared(view, newestRelease)) return [];
+
+  const declaredSeries = seriesOf(view.desired.version);
+  const { irreversible_settings: settings = knownValue([]) } = view.world;
+  if (!settings.known) {
+    const why = `it is unknown whether BEs write data that ${declaredSeries} cannot read (${settings.reason})`;
+    const advice = anyOf(
+      manualWay('Stop each BE that hangs,'),
+      way`or raise ${yamlKey('timeouts.query')}, and ${DEPLOY} again.`,
+    );
+    return [{ fromRelease: newestRelease, why, advice }];
+  }
+
+  const [setting] = settings.value;
+  if (setting === undefined) return [];
+
+  const why = `BEs have written data with \`${setting}\`, which ${declaredSeries} cannot read`;
+  const advice = anyOf(
+    stayOn(newestRelease),
+    'To roll back, bootstrap a cluster of the older release, and copy the tables.',
+  );
+  return [{ fromRelease: newestRelease, why, advice }];
+}
+
+function whyMachineIsUnseen(view: ClusterView, address: string): string {
+  const answer = view.world.hosts[address];
+  return answer === undefined || answer.known ? 'it was not asked' : answer.reason;
+}
+
+const OTHER_CHANGE_TEXTS = {
+  addition: 'is to be added',
+  removal: 'is to leave',
+  role: 'is to change its role',
+  move: 'is to move its data',
+} as const;
+
+interface OtherChange {
+  readonly node: ClusterNode;
+  readonly kind: keyof typeof OTHER_CHANGE_TEXTS;
+}
+
+/**
+ * Returns the pending additions, removals, role changes and data moves. An upgrade or downgrade refuses them, because
+ * they would run in a cluster with two releases. But dead nodes may leave, and new ones may join in their place or in a
+ * change that has begun, which could not end otherwise.
+ */
+function otherPendingChanges(view: ClusterView): OtherChange[] {
+  const changes = (kind: OtherChange['kind'], nodes: readonly ClusterNode[]) => nodes.map(node => ({ node, kind }));
+  if (view.rows === null) return changes('removal', view.leavingBackends.filter(isAnswering));
+
+  const declaredNodes = [...view.frontends, ...view.backends];
+  const leavingMembers = [...view.leavingFrontends, ...view.leavingBackends].filter(node => node.row !== null);
+  const mayJoin = leavingMembers.some(isDownOrDead) || hasReleaseChangeBegun(view) || view.rows.backends.length === 0;
+
+  const added = mayJoin ? [] : declaredNodes.filter(node => node.row === null && node.container === null);
+  const removed = leavingMembers.filter(node => !isDownOrDead(node));
+  const changingRole = view.frontends.filter(frontendRoleDiffers);
+  const movingData = declaredNodes.filter(
+    node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
+  );
+
+  return [
+    ...changes('addition', added),
+    ...changes('removal', removed),
+    ...changes('role', changingRole),
+    ...changes('move', movingData),
+  ];
+}

@@ -1,0 +1,123 @@
+import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { type Advice, anyOf, DEPLOY, manualWay, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  holdsNoTablets,
+  isComputeNode,
+  isFrontend,
+} from '../../world/cluster-view.ts';
+import { pendingDataMoves } from '../../world/disks/data-moves.ts';
+import { isOnlyComputeNode, maxBackendsDown } from '../../world/gates/stopping-backends.ts';
+import { memoize } from '../../world/memoize.ts';
+import { isDown } from '../../world/nodes/node-state.ts';
+import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
+import { stopProblem } from '../../world/refusal.ts';
+import { tablesWithAtMostReplicas } from '../../world/replicas/replica-map.ts';
+import { postponeChanges, type Rule } from '../rule.ts';
+
+/*
+ * Some restarts cause an outage in any order, because no other node can take over. They need `allow_outage: true`,
+ * unless the node is down anyway. Without it, they are postponed, and the run goes on with everything else.
+ */
+
+/** Describes what is unavailable while the node is down; null if other nodes take over. */
+export function describeOutageOfRestart(view: ClusterView, node: FeNode | BeNode): string | null {
+  if (isFrontend(node)) return node.service.role === 'follower' ? describeOutageIfFollowerStops(view) : null;
+  if (isComputeNode(node)) return isOnlyComputeNode(view, node) ? 'all data: no other compute node can read it' : null;
+
+  const replicas = view.desired.default_replication_num;
+  const isDataUnavailable = maxBackendsDown(replicas) === 0 && !holdsNoTablets(node);
+  return isDataUnavailable ? describeUnavailableData([node], replicas) : null;
+}
+
+/** A plan warns of tables with one replica, which are unavailable during a BE's restart. Names them if it could not. */
+const unannouncedSingleReplicas = memoize(({ progress, world: { table_replication } }: ClusterView): string | null => {
+  if (progress.was_planned_without_tables !== true || !table_replication.known) return null;
+
+  const tables = tablesWithAtMostReplicas(table_replication.value, 1);
+  return tables.length === 0 ? null : `tables with one replica: ${abbreviateList(tables, 3)}`;
+});
+
+export const OUTAGE_WITHOUT_MAJORITY = 'the whole cluster: without this FE no quorum of followers remains';
+
+/** Names the outage while one voting follower is away; null if the others are a majority. */
+export const describeOutageIfFollowerStops = (view: ClusterView): string | null =>
+  canSpareOneOf(quorumOf(view).voters.length) ? null : OUTAGE_WITHOUT_MAJORITY;
+
+export const describeUnavailableData = (nodes: readonly BeNode[], replicas: number): string =>
+  `the data on ${nodes.map(node => node.key).join(', ')}: each tablet has only ${plural(replicas, 'replica')}`;
+
+/**
+ * Names the single-replica tables that are unavailable while this BE's data moves; null if there are none. The BE stays
+ * down until the last files are copied, which takes much longer than a restart.
+ */
+function describeOutageOfMove({ world }: ClusterView, { service, machine }: ClusterNode): string | null {
+  if (service.kind !== 'be' || pendingDataMoves(service, machine).length === 0) return null;
+
+  const outage = 'tables with one replica, while its data moves';
+  const tables = mapKnown(world.table_replication, allTables => tablesWithAtMostReplicas(allTables, 1));
+  if (!tables.known) return `${outage}: it is unknown whether there are any (${tables.reason})`;
+  return tables.value.length === 0 ? null : `${outage}: ${abbreviateList(tables.value, 3)}`;
+}
+
+/** A restart waits because of this outage. `of` names what clients would lose, and `advice` tells a person how to go on. */
+export interface ForbiddenOutage {
+  readonly of: string;
+  readonly advice: Advice;
+}
+
+/** Returns the outage of a node's restart if cluster.yaml does not allow it, or the plan has not announced it. */
+function forbiddenOutage(view: ClusterView, node: FeNode | BeNode): ForbiddenOutage | null {
+  const { allow_outage } = view.desired;
+
+  const restartOutage = describeOutageOfRestart(view, node);
+  if (restartOutage !== null) return allow_outage ? null : { of: restartOutage, advice: OUTAGE_ADVICE };
+
+  const moveOutage = describeOutageOfMove(view, node);
+  if (moveOutage !== null) return allow_outage ? null : { of: moveOutage, advice: MOVE_ADVICE };
+
+  if (isFrontend(node) || holdsNoTablets(node)) return null;
+  const unannouncedOutage = unannouncedSingleReplicas(view);
+  return unannouncedOutage === null ? null : { of: unannouncedOutage, advice: PLAN_AGAIN };
+}
+
+/** Returns the nodes that must not restart, each with its outage. */
+export const nodesWhoseRestartCausesOutage = memoize((view: ClusterView): ReadonlyMap<ClusterNode, ForbiddenOutage> => {
+  const isEveryOutageAllowed = view.desired.allow_outage && unannouncedSingleReplicas(view) === null;
+  if (isEveryOutageAllowed || view.rows === null) return new Map();
+
+  const outagesByNode = new Map<ClusterNode, ForbiddenOutage>();
+  for (const node of [...view.frontends, ...view.backends]) {
+    const outage = isDown(node) ? null : forbiddenOutage(view, node);
+    if (outage !== null) outagesByNode.set(node, outage);
+  }
+  return outagesByNode;
+});
+
+/** Returns the rule that postpones each of these nodes whose restart would cause a forbidden outage. */
+export function postponeRestartsCausingOutage(nodes: readonly ClusterNode[]): Rule {
+  return view => {
+    const problems = nodes.flatMap(node => {
+      const outage = nodesWhoseRestartCausesOutage(view).get(node);
+      if (outage === undefined) return [];
+
+      const message = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage.of}.`;
+      return stopProblem(node, 'E_OUTAGE', message, outage.advice);
+    });
+    return problems.length === 0 ? null : postponeChanges(problems);
+  };
+}
+
+export const ALLOW_OUTAGE = yamlLine('allow_outage', true);
+
+const ACCEPT_OUTAGE = way`Write ${ALLOW_OUTAGE} into cluster.yaml if that is acceptable now,`;
+
+const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began without a leader, so its plan could not warn of them.`;
+
+const MOVE_ADVICE = anyOf(ACCEPT_OUTAGE, manualWay('or give these tables more replicas first.'));
+
+export const OUTAGE_ADVICE = anyOf(ACCEPT_OUTAGE, singleWay({ edit: 'add-host' }, 'or add machines first.'));

@@ -1,0 +1,75 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isFrontend,
+  type ReachedMachine,
+} from '../cluster-view.ts';
+import { memoize } from '../memoize.ts';
+import { hasEmptyFolders, hasMembershipRecord } from '../nodes/node-state.ts';
+import { isProxyOrMonitoringService } from '../nodes/placement.ts';
+import { findOriginal, formerAddress, mustKeepTabletsOnReaddress } from './moved-machines.ts';
+
+/** A declared machine with the data of another member's machine, as a cloned VM has. */
+export interface ClonedMachine extends ReachedMachine {
+  readonly original: CompiledHost;
+  /** The nodes that are members under this machine's own address. They exist if only some folders were copied. */
+  readonly ownNodes: readonly ClusterNode[];
+}
+
+export const clonedMachines = memoize((v: ClusterView): readonly ClonedMachine[] =>
+  v.desired.hosts.flatMap(host => {
+    const machine = v.machines.get(host.address);
+    if (machine?.differing_file_texts === undefined) return [];
+    const nodes = [v.frontends, v.backends, v.leavingFrontends, v.leavingBackends].flatMap(
+      (all: readonly (FeNode | BeNode)[]) => all.filter(node => node.machine === machine),
+    );
+    const ownNodes = nodes.filter(node => isOwnNode(v, node));
+    const original =
+      nodes.flatMap(node => (hasCopiedData(v, node) ? (findOriginal(v, node)?.host ?? []) : []))[0] ??
+      (ownNodes.length === 0 ? originalOfUndeclaredNodes(v, { host, machine }, nodes) : undefined);
+    return original === undefined ? [] : { host, machine, original, ownNodes };
+  }),
+);
+
+/** Whether cluster.yaml has the clone in the place of its original. */
+export const replacesOriginal = ({ desired }: ClusterView, { original }: ClonedMachine): boolean =>
+  desired.hosts.every(({ address }) => address !== original.address);
+
+export const findClone = (v: ClusterView, { address }: CompiledHost): ClonedMachine | undefined =>
+  clonedMachines(v).find(({ host }) => host.address === address);
+
+/** A clone may have an FE's metadata although it declares no FE, so no node of the view tells this. */
+export const hasAnyFeMetadata = ({ machine }: Pick<ReachedMachine, 'machine'>): boolean =>
+  machine.fe.metadata !== 'empty';
+
+const isOwnNode = (v: ClusterView, node: ClusterNode): boolean =>
+  (node.container !== null || !hasEmptyFolders(node)) &&
+  (formerAddress(node) === null || (node.row !== null && findOriginal(v, node) === null));
+
+/** A clone of the root disk alone has only a BE's records. A copied cache does no harm. */
+const hasCopiedData = (v: ClusterView, node: FeNode | BeNode): boolean =>
+  isFrontend(node)
+    ? !hasEmptyFolders(node)
+    : mustKeepTabletsOnReaddress(v, node) && (!hasEmptyFolders(node) || hasMembershipRecord(node));
+
+/** No run reads the env file of an undeclared node. But that file has the address, so its hash tells the original. */
+function originalOfUndeclaredNodes(
+  v: ClusterView,
+  { host, machine }: ReachedMachine,
+  declared: readonly ClusterNode[],
+): CompiledHost | undefined {
+  const paths = [
+    ...machine.containers.map(one => one.service),
+    ...(hasAnyFeMetadata({ machine }) ? ['starrocks-fe'] : []),
+  ]
+    .filter(name => !isProxyOrMonitoringService(name) && declared.every(({ service }) => service.name !== name))
+    .map(name => `${name}.env`)
+    .filter(path => path in machine.file_hashes);
+  const hasSameFile = (other: CompiledHost, path: string): boolean =>
+    v.machines.get(other.address)?.file_hashes[path] === machine.file_hashes[path] &&
+    other.files.some(file => file.path === path);
+  return v.desired.hosts.find(other => other !== host && paths.some(path => hasSameFile(other, path)));
+}

@@ -1,0 +1,100 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import type { ObservedMachine } from '../machines/observed-machine.ts';
+import { type BlacklistEntry, isNodeResponding, nodeKey, type World } from '../world.ts';
+import { mayFrontendBeMember, mayFrontendRun } from './member-state.ts';
+import type { BackendRow } from './status-rows.ts';
+
+/*
+ * An FE sends neither queries nor writes to a BE on its blacklist, although the BE's row stays alive. Each FE has its
+ * own list, in memory. An entry does not say who added it, so a run first records on the BE's machine which FEs it is
+ * about to ask. Only the lists of members count.
+ */
+
+interface Backend {
+  readonly row: BackendRow | null;
+  readonly machine: ObservedMachine | null;
+  readonly service: { readonly name: ServiceName };
+}
+
+/** A BE on the blacklist of one FE. */
+export interface BackendBlacklistEntry {
+  /** Address of the FE. */
+  readonly frontendAddress: string;
+  /** Who added the entry. StarRocks adds one after a failed connection, and later removes it by itself. */
+  readonly addedBy: 'run' | 'person' | 'starrocks';
+}
+
+/** Returns the addresses of the FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
+export const frontendsAskedToBlacklist = ({ machine, service }: Backend): readonly string[] =>
+  machine?.be[service.name]?.blacklisted_on_fes ?? [];
+
+const answersAsMember = (world: World, frontend: string): boolean =>
+  isNodeResponding(world.node_answers, nodeKey(frontend, 'starrocks-fe')) && mayFrontendBeMember(world, frontend);
+
+/** Returns the BE blacklist of this FE; null if it was not read, or if the FE does not answer or is no member. */
+export function blacklistOfFrontend(world: World, frontend: string): readonly BlacklistEntry[] | null {
+  const list = world.blacklists_by_fe?.[frontend];
+  return list?.known === true && answersAsMember(world, frontend) ? list.value : null;
+}
+
+/**
+ * Returns one entry for each FE that has blacklisted this BE. If a run has asked an FE to blacklist it and that FE's
+ * list cannot be read, the entry is assumed to exist until the FE stops.
+ */
+export function blacklistEntriesForBackend(world: World, node: Backend): BackendBlacklistEntry[] {
+  const { row } = node;
+  if (row === null) return [];
+  const noted = frontendsAskedToBlacklist(node);
+  return [...new Set([...Object.keys(world.blacklists_by_fe ?? {}), ...noted])].flatMap(
+    (frontend): BackendBlacklistEntry[] => {
+      const list = blacklistOfFrontend(world, frontend);
+      if (list === null)
+        return noted.includes(frontend) && mayFrontendRun(world, frontend) && mayFrontendBeMember(world, frontend)
+          ? [{ frontendAddress: frontend, addedBy: 'run' }]
+          : [];
+      const entry = list.find(({ backend_id }) => backend_id === row.id);
+      if (entry === undefined) return [];
+      return [
+        {
+          frontendAddress: frontend,
+          addedBy: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person',
+        },
+      ];
+    },
+  );
+}
+
+/** Returns the addresses of FEs that answer, but have not shown their list. */
+export const frontendsWithUnknownBlacklist = (world: World): string[] =>
+  Object.entries(world.blacklists_by_fe ?? {}).flatMap(([frontend, list]) =>
+    !list.known && answersAsMember(world, frontend) ? frontend : [],
+  );
+
+/** Whether the next observation may show different blacklists although nobody has changed them. */
+export const hasUnreadOrAutomaticBlacklists = ({ blacklists_by_fe = {} }: World): boolean =>
+  Object.values(blacklists_by_fe).some(list => !list.known || list.value.some(({ automatic }) => automatic));
+
+/** Returns the BackendIds on the list of any FE. */
+export const blacklistedIds = (world: World): ReadonlySet<string> =>
+  new Set(
+    Object.keys(world.blacklists_by_fe ?? {}).flatMap(
+      frontend => blacklistOfFrontend(world, frontend)?.map(({ backend_id }) => backend_id) ?? [],
+    ),
+  );
+
+/** Returns the world in which these FEs have this entry for the BE, or none if it is null. */
+export function withBlacklistEntry(
+  world: World,
+  frontends: readonly string[],
+  id: string,
+  entry: BlacklistEntry | null,
+): World {
+  const changed = frontends.flatMap(frontend => {
+    const others = blacklistOfFrontend(world, frontend)?.filter(one => one.backend_id !== id);
+    return others === undefined ? [] : [[frontend, knownValue(entry === null ? others : [...others, entry])] as const];
+  });
+  return changed.length === 0
+    ? world
+    : { ...world, blacklists_by_fe: { ...world.blacklists_by_fe, ...Object.fromEntries(changed) } };
+}

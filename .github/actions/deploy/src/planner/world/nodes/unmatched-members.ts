@@ -1,0 +1,313 @@
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  phrase,
+  type RemedyPhrase,
+  RUN_AGAIN,
+  singleWay,
+  way,
+  yamlLine,
+} from '#compiler/health/way-out.ts';
+import {
+  allFrontends,
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+  undeclaredBackendMembers,
+} from '../cluster-view.ts';
+import { type DeployMarker, handMadeContainerOf, type ObservedMachine } from '../machines/observed-machine.ts';
+import { memoize } from '../memoize.ts';
+import { memberEndpoint, nodeKindOfMember, renameHostSql } from './member-rows.ts';
+import { isShownAlive } from './member-state.ts';
+import { isAnswering } from './node-state.ts';
+import { oldPort } from './old-port.ts';
+import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
+import {
+  type BackendRow,
+  type ClusterStatusRows,
+  type FrontendRow,
+  IPV4_MAPPED_PREFIX,
+  isBackendAt,
+} from './status-rows.ts';
+
+/** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
+const resolvedIpOf = (
+  { ip_by_host_name = {} }: Pick<ClusterStatusRows, 'ip_by_host_name'>,
+  address: string,
+): string | undefined =>
+  isHostNameRatherThanIp(address) ? ip_by_host_name[address] : address.replace(IPV4_MAPPED_PREFIX, '');
+
+/**
+ * Rewrites the rows of BEs to the addresses that cluster.yaml has for their machines. StarRocks lets people register a
+ * running BE under another name of its machine, and it stays the same BE with the same data. That is not true of an FE,
+ * which starts only in the mode (IP or FQDN) in which it is registered.
+ */
+export function withBackendAddressesFromConfig(
+  rows: ClusterStatusRows,
+  hosts: readonly CompiledHost[],
+): ClusterStatusRows {
+  const places = servicePlacementsOf(hosts);
+  const isTaken = (host: string, port: number) => rows.backends.some(row => isBackendAt(row, { host, port }));
+  const backends = rows.backends.map((row): BackendRow => {
+    const { host: registered, heartbeat_port: port } = row;
+    if (row.is_compute_node === true || backendPlacementOf(places, row) !== undefined) return row;
+    const found = places.backends.filter(
+      ({ host, service }) =>
+        !isComputeService(service) &&
+        service.ports.heartbeat_service_port === port &&
+        !isTaken(host.address, port) &&
+        resolvedIpOf(rows, host.address) !== undefined &&
+        resolvedIpOf(rows, host.address) === resolvedIpOf(rows, registered),
+    );
+    const [one, ...more] = found;
+    return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered_host: registered };
+  });
+  // If two rows now have the same address and port, return the original rows, so that a person sees the duplicate.
+  const owners = backends.map(memberEndpoint);
+  return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
+}
+
+type Address = Parameters<typeof isBackendAt>[1];
+
+/** Returns the statement with the name by which StarRocks knows the BE. */
+export function statementWithRegisteredAddress<
+  S extends { readonly kind: string; readonly node?: Address } & Partial<Address>,
+>(statement: S, { backends }: Pick<ClusterStatusRows, 'backends'>): S {
+  const nameOf = (one: Address): string => backends.find(row => isBackendAt(row, one))?.registered_host ?? one.host;
+  const { node, host, port } = statement;
+  if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
+  return host === undefined || port === undefined ? statement : { ...statement, host: nameOf({ host, port }) };
+}
+
+/**
+ * A node that StarRocks has registered under a host name, while cluster.yaml declares it by address. StarRocks'
+ * documentation tells people how to rename the nodes of a running cluster in this way.
+ */
+export interface MemberRegisteredByHostName extends Advice {
+  readonly row: FrontendRow | BackendRow;
+  /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
+  readonly candidateNodes: readonly ClusterNode[];
+  /** Whether the row cannot be renamed, so that it must be dropped before the node can register by its address. */
+  readonly mustBeDropped: boolean;
+  readonly message: string;
+}
+
+/** Returns the rows of declared nodes that are registered under a host name. */
+export const membersRegisteredByHostName = memoize((v: ClusterView): readonly MemberRegisteredByHostName[] => {
+  const { rows } = v;
+  if (rows === null) return [];
+  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
+  const frontends = rows.frontends
+    .filter(row => usesHostNames(v, row) && !own.has(row))
+    .map(row => ({
+      row,
+      candidateNodes: v.frontends.filter(
+        node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(v, node, row),
+      ),
+    }));
+  const backends = undeclaredBackendMembers(v)
+    .filter(row => usesHostNames(v, row))
+    .map(row => ({
+      row,
+      candidateNodes: v.backends.filter(
+        node =>
+          node.service.ports.heartbeat_service_port === row.heartbeat_port &&
+          isComputeNode(node) === (row.is_compute_node === true) &&
+          mayBeRowOf(v, node, row),
+      ),
+    }));
+  const all: readonly Claim[] = [...frontends, ...backends].filter(({ candidateNodes }) => candidateNodes.length > 0);
+  return all.map(claim => {
+    const isCertain =
+      claim.candidateNodes.length === 1 &&
+      all.filter(one => one.candidateNodes.some(node => claim.candidateNodes.includes(node))).length === 1;
+    return {
+      ...claim,
+      mustBeDropped: !mayBeRunning(claim) && !canRename(v, claim.row),
+      ...textOf(v, claim, isCertain),
+    };
+  });
+});
+
+/** Whether the row or cluster.yaml uses host names. Only then can two different addresses mean the same machine. */
+const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
+  isHostNameRatherThanIp(host) || isHostNameRatherThanIp(desired.master_host);
+
+type Claim = Pick<MemberRegisteredByHostName, 'row' | 'candidateNodes'>;
+
+/** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
+export const machineAddressOfMember = ({ row, candidateNodes: [first, ...more] }: Claim): string =>
+  first === undefined || more.length > 0 ? row.host : first.host.address;
+
+/**
+ * Whether the node is alive or answers directly. A running node looks dead if the leader cannot reach it by its name.
+ */
+const mayBeRunning = ({ row, candidateNodes }: Claim): boolean => isShownAlive(row) || candidateNodes.some(isAnswering);
+
+/**
+ * Whether the row may belong to this node. Compares their IPs if the row's name resolves on the leader's machine.
+ * Otherwise checks that the node's machine has a container, and no data of another cluster.
+ */
+function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
+  if (node.row !== null) return false;
+  const address = resolvedIpOf(v.rows ?? {}, row.host);
+  if (address !== undefined) return address === resolvedIpOf(v.rows ?? {}, node.host.address);
+  const { machine, service } = node;
+  if (machine === null) return true;
+  const isThere = node.container !== null || handMadeContainerOf(machine, service.name) !== null;
+  return isThere && node.state.data !== 'foreign' && !(row.alive && node.answersRequests === false);
+}
+
+const formOf = ({ host }: FrontendRow | BackendRow): string => (isHostNameRatherThanIp(host) ? 'a name' : 'an address');
+
+/**
+ * Whether StarRocks can change the address of this node. It cannot for compute nodes, observers, or the BEs of a
+ * cluster on object storage. These hold no data of their own.
+ */
+const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
+  'edit_log_port' in row ? row.role !== 'OBSERVER' : row.is_compute_node !== true && desired.shared_data === undefined;
+
+function textOf(
+  v: ClusterView,
+  claim: Claim,
+  isCertain: boolean,
+): Pick<MemberRegisteredByHostName, 'message' | keyof Advice> {
+  const { row, candidateNodes } = claim;
+  const hosts = candidateNodes.map(node => node.host.address).join(' or ');
+  if (isCertain) {
+    const message = `The ${nodeKindOfMember(row)} of ${hosts} is registered by ${formOf(row)}, ${memberEndpoint(row)}.`;
+    return { message, ...renameBackAdvice(v, claim, hosts) };
+  }
+  return {
+    message: `A ${nodeKindOfMember(row)} is registered by ${formOf(row)}, ${memberEndpoint(row)}. It may be that of ${hosts}.`,
+    ...anyOf(`Find out whose name ${row.host} is.`, renameBackAdvice(v, claim, 'ADDRESS')),
+  };
+}
+
+/** Says how to give the node its address back. A BE can be renamed while it runs, an FE only while it is stopped. */
+function renameBackAdvice(v: ClusterView, claim: Claim, address: string): Advice {
+  const { row, candidateNodes } = claim;
+  const isFrontend = 'edit_log_port' in row;
+  const rename = byHand('other', `\`${renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address)}\``);
+  if (canRename(v, row) && !isFrontend)
+    return way`Give it back the address that cluster.yaml has: ${rename}. It keeps its data and does not restart.`;
+  if (mayBeRunning(claim)) {
+    const [node] = candidateNodes.filter(one => one.container !== null);
+    const stop =
+      node === undefined
+        ? byHand('stop-container', 'stop it')
+        : phrase`stop it with ${command('stop', { host: address, service: node.service.name }, { reason: '…' })}`;
+    const then = canRename(v, row)
+      ? phrase`run ${rename} on another FE, and ${DEPLOY}`
+      : phrase`${RUN_AGAIN} for the next step`;
+    return way`It can get back the address that cluster.yaml has only while it is stopped. ${stop}, then ${then}.`;
+  }
+  return canRename(v, row)
+    ? way`Give it back the address that cluster.yaml has, ${rename}, and ${DEPLOY}.`
+    : way`It holds no data of its own. Remove this row with ${dropCommand(row)}, and ${DEPLOY}: that registers it by its address.`;
+}
+
+/** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
+export function deployMarkerOfOtherCluster(
+  { last_deploy, neighbour_cluster }: ObservedMachine,
+  { cluster }: ClusterJson,
+): Pick<DeployMarker, 'cluster' | 'repository'> | null {
+  if (neighbour_cluster !== undefined) return { cluster: neighbour_cluster, repository: 'in another deploy_dir' };
+  return last_deploy === null || last_deploy.cluster === cluster ? null : last_deploy;
+}
+
+/**
+ * Whether the SHOW results came from a machine with StarRocks that this tool did not start. They may then describe
+ * another cluster.
+ */
+export const didForeignStarRocksAnswer = ({ rows, machines }: ClusterView): boolean =>
+  (machines.get(rows?.answering_fe ?? '')?.foreign_starrocks.length ?? 0) > 0;
+
+/**
+ * A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. The
+ * advice never suggests dropping a live node, which may be somebody else's or have another name.
+ */
+export interface UndeclaredMember extends Advice {
+  readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
+  readonly row: FrontendRow | BackendRow;
+  /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
+  readonly candidateNodes: readonly ClusterNode[];
+  readonly message: string;
+}
+
+export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMember[] => {
+  const { rows } = v;
+  if (rows === null) return [];
+  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
+  const known = new Map(membersRegisteredByHostName(v).map(one => [one.row, one]));
+  const all = [...rows.frontends.filter(row => !own.has(row)), ...undeclaredBackendMembers(v)];
+  return all.map((row): UndeclaredMember => {
+    const found = known.get(row);
+    if (found !== undefined) return { code: 'E_RENAMED', ...found };
+    return 'edit_log_port' in row ? strangeFrontend(v, row) : strangeBackend(v, row);
+  });
+});
+
+const inNoFile = (row: FrontendRow | BackendRow): string =>
+  `The ${nodeKindOfMember(row)} ${memberEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
+
+const dropCommand = ({ host }: FrontendRow | BackendRow): RemedyPhrase => command('drop', { host }, { reason: '…' });
+
+/** Returns the advice for dropping a node; null while it is alive. */
+function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
+  if (row.alive) return null;
+  if (!('tablet_num' in row) || row.tablet_num === 0 || row.is_compute_node === true)
+    return way`If its machine is gone for good, ${dropCommand(row)} removes its row.`;
+  const drain = byHand('other', `\`ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"\``);
+  return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
+}
+
+export const otherEditLogPort = (v: ClusterView, row: FrontendRow): Advice & { readonly message: string } => ({
+  message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
+  ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${oldPort('edit_log_port', row.edit_log_port)}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
+});
+
+function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
+  const node = v.frontends.find(one => one.host.address === row.host);
+  if (node !== undefined) return { code: 'E_FE_PORT_MOVED', row, candidateNodes: [node], ...otherEditLogPort(v, row) };
+  return {
+    code: 'E_UNKNOWN_MEMBER',
+    row,
+    candidateNodes: [],
+    message: inNoFile(row),
+    ...anyOf(singleWay({ edit: 'add-host', host: row.host }, 'Add its machine to cluster.yaml.'), dropIfGone(row)),
+  };
+}
+
+/** Explains a row that matches no declared BE: either a node's port has changed, or nobody declared the node. */
+function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
+  const { host, heartbeat_port: port } = row;
+  const cn = row.is_compute_node === true;
+  const what = nodeKindOfMember(row);
+  const node = v.backends.find(one => one.host.address === host && one.row === null && isComputeNode(one) === cn);
+  if (node !== undefined) {
+    return {
+      code: 'E_BE_PORT_MOVED',
+      row,
+      candidateNodes: [node],
+      message: `The ${what} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
+      ...anyOf(
+        way`Its address and heartbeat_service_port are its identity: ${oldPort('heartbeat_service_port', port)},`,
+        way`or take the ${what} out (${yamlLine(cn ? 'cn' : 'be', 'none')}), ${DEPLOY} until it is gone, and add it with the new port.`,
+      ),
+    };
+  }
+  const declare = cn
+    ? way`Write ${yamlLine('cn', true)} at its host in cluster.yaml.`
+    : singleWay({ edit: 'add-host', host }, 'Add it to cluster.yaml.');
+  const code = cn ? 'E_COMPUTE_NODES' : 'E_UNKNOWN_MEMBER';
+  return { code, row, candidateNodes: [], message: inNoFile(row), ...anyOf(declare, dropIfGone(row)) };
+}

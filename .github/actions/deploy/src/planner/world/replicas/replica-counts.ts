@@ -1,0 +1,90 @@
+/** Changes of the number of replicas: in cluster.yaml, and in the tables that exist. */
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { escapeControlCharacters } from '../../../base/safe-text/visible.ts';
+import { parseCompiledConf } from '../settings/conf-values.ts';
+import type { MachineFileReader } from '../settings/live-changes.ts';
+import { type TableReplication, tableNameForSql } from './replica-map.ts';
+
+/** Returns `default_replication_num` of the FE on this machine; undefined if its env file does not tell. */
+export function defaultReplicasOn(address: string, texts: MachineFileReader): number | undefined {
+  const value = parseCompiledConf(texts(address, 'starrocks-fe.env') ?? '', {}).get('DEFAULT_REPLICATION_NUM');
+  return /^\d+$/.test(value ?? '') ? Number(value) : undefined;
+}
+
+/** Whether cluster.yaml asks for more replicas than some FE has given to new tables so far. */
+export const raisesDefaultReplicas = (desired: ClusterJson, deployedText: MachineFileReader): boolean =>
+  desired.hosts.some(
+    ({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < desired.default_replication_num,
+  );
+
+/**
+ * Returns the tables that have a partition with fewer replicas than cluster.yaml gives to new tables. A cluster on object
+ * storage needs no replicas.
+ */
+export const tablesBelowDefaultReplicas = (
+  { shared_data, default_replication_num }: ClusterJson,
+  tables: readonly TableReplication[],
+): TableReplication[] =>
+  shared_data === undefined ? tables.filter(({ fewest_replicas }) => fewest_replicas < default_replication_num) : [];
+
+/** Returns the lines of a script that raises these tables. A table is raised to its highest count, if that is higher. */
+export const statementsToRaiseReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
+  script(tables, ({ most_replicas }) => Math.max(replicas, most_replicas), [
+    `-- Wait until ${quoteCommand('status')} no longer reports missing-replicas. Then colocate the tables again:`,
+  ]);
+
+/** Returns the lines of a script that gives all partitions of these tables this many replicas. */
+export const statementsToLowerReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
+  script(tables, () => replicas, []);
+
+type ReplicasOfTable = (table: TableReplication) => number;
+
+/**
+ * StarRocks changes the replicas of no colocated table, and a group keeps its count while it has any table. So all
+ * tables leave their groups first. A table can join again only when its tablets have all their replicas
+ * (ColocateTableIndex.modifyTableColocate).
+ */
+function script(tables: readonly TableReplication[], replicasOf: ReplicasOfTable, wait: readonly string[]): string[] {
+  const colocated = tables.filter(({ colocation_group }) => colocation_group !== null);
+  const groups = [...groupBy(colocated, ({ colocation_group }) => colocation_group?.name).values()];
+  return [
+    ...colocated.map(table => colocateStatement(table, '')),
+    ...tables.flatMap(table => replicaCountStatements(table, replicasOf(table))),
+    ...(groups.length === 0 ? [] : wait),
+    ...groups.flatMap(members => regroupStatements(members, replicasOf(members[0]))),
+  ];
+}
+
+/** Returns the statements that set the table's replica count, also for its future partitions. */
+function replicaCountStatements(table: TableReplication, replicas: number): string[] {
+  const set = (property: string): string => `SET ("${property}" = "${replicas}");`;
+  if (table.kind === 'view')
+    return [
+      comment(
+        `Drop the materialized view ${tableNameForSql(table)}, and create it again with "replication_num" = "${replicas}".`,
+      ),
+    ];
+  return [
+    `ALTER TABLE ${tableNameForSql(table)} MODIFY PARTITION (*) ${set('replication_num')}`,
+    ...(table.kind === 'partitioned'
+      ? [`ALTER TABLE ${tableNameForSql(table)} ${set('default.replication_num')}`]
+      : []),
+  ];
+}
+
+function regroupStatements(members: readonly [TableReplication, ...TableReplication[]], replicas: number): string[] {
+  const { name = '', table_count = 0 } = members[0].colocation_group ?? {};
+  if (members.length >= table_count) return members.map(table => colocateStatement(table, name));
+  return [
+    comment(`Other tables, such as dropped or empty ones, keep the group ${name} as it is. These get a new group.`),
+    ...members.map(table => colocateStatement(table, `${name}_${replicas}`)),
+  ];
+}
+
+const colocateStatement = (table: TableReplication, group: string): string =>
+  `ALTER TABLE ${tableNameForSql(table)} SET ("colocate_with" = "${group.replace(/["\\]/g, '\\$&')}");`;
+
+/** A line break in a name would end the comment. */
+const comment = (text: string): string => `-- ${escapeControlCharacters(text)}`;

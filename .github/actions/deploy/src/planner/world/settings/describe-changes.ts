@@ -1,0 +1,162 @@
+import { parseDocument } from 'yaml';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { envKeysForJoiningCluster, withoutEnvKeys } from '#compiler/emit/env-files.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import { nodeServicesOf } from '../nodes/placement.ts';
+import { nodeKey } from '../world.ts';
+import { parseCompiledConf } from './conf-values.ts';
+import { diffLiveSettings } from './live-changes.ts';
+
+/** Whether the file has lines `key = value`. */
+export const isKeyValueFile = (path: string): boolean => /\.(conf|env)$/.test(path);
+
+/** A change whose values have more characters than this, such as JVM options, is shown without its values. */
+const LONGEST = 60;
+
+const SHOWN = 3;
+
+/**
+ * Names the settings that differ between two versions of a conf file or env file: `qe_max_connection 4096 → 4097`.
+ * @returns '' if no setting differs
+ */
+export const describeSettingChanges = (before: string, after: string): string =>
+  describeValueChanges(parseCompiledConf(before, {}), parseCompiledConf(after, {}));
+
+/** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
+export function describeFileChanges(path: string, release: string, before: string, after: string): string {
+  if (path.endsWith('.env')) {
+    const unread = envKeysForJoiningCluster(path);
+    return describeSettingChanges(withoutEnvKeys(before, unread), withoutEnvKeys(after, unread));
+  }
+  const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
+  const live = diffLiveSettings(node, release, {
+    deployedConfText: before,
+    declaredConfText: after,
+    settingsBeingChanged: [],
+  });
+  const [free, costly] = [true, false].map(isLive => {
+    const part = (text: string) =>
+      new Map([...parseCompiledConf(text, {})].filter(([name]) => name in live === isLive));
+    return describeValueChanges(part(before), part(after));
+  });
+  return free && costly
+    ? `${costly} needs the restart, and ${free} comes with it`
+    : describeSettingChanges(before, after);
+}
+
+/** Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does. */
+export function describeValueChanges(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {
+  const names = [...new Set([...was.keys(), ...is.keys()])].filter(name => was.get(name) !== is.get(name));
+  const changes = [...new Set(names.map(name => changeOf(name, was.get(name), is.get(name))))];
+  const more = changes.length > SHOWN ? ` and ${changes.length - SHOWN} more settings` : '';
+  return `${changes.slice(0, SHOWN).join(', ')}${more}`;
+}
+
+/** The variables of the env files that people know by another name, which is their key in cluster.yaml. */
+const KEYS_BY_VARIABLE: ReadonlyMap<string, string> = new Map([
+  ['DEFAULT_REPLICATION_NUM', 'default_replication_num'],
+  ['FE_HEAP_MIB', 'heap'],
+  ['BE_MEM_LIMIT', 'mem_limit'],
+  ['BE_STORAGE_ROOT_PATH', 'be.storage'],
+  ['BE_STORAGE_PATHS', 'be.storage'],
+]);
+
+/** Bytes in the unit of the variables that hold a size as a bare number. */
+const UNITS_BY_VARIABLE: Readonly<Record<string, number>> = { FE_HEAP_MIB: 2 ** 20, BE_MEM_LIMIT: 1 };
+
+/** Returns a size as cluster.yaml would have it. It is not rounded to G, so that a small change still shows. */
+function withUnit(variable: string, value: string | undefined): string | undefined {
+  const mib = ((UNITS_BY_VARIABLE[variable] ?? Number.NaN) * Number(value || Number.NaN)) / 2 ** 20;
+  if (!Number.isInteger(mib)) return value;
+  return mib % 1024 === 0 ? `${mib / 1024}G` : `${mib}M`;
+}
+
+function changeOf(variable: string, before: string | undefined, after: string | undefined): string {
+  const [was, is] = [withUnit(variable, before), withUnit(variable, after)];
+  const name = KEYS_BY_VARIABLE.get(variable) ?? variable;
+  // These values are paths inside the container, which nobody has written.
+  if (name === 'be.storage') return `a change to ${name}`;
+  const values = [was ?? '', is ?? ''];
+  if (values.some(value => holdsSecret(name, value)) || values.join('').length > LONGEST) return `a change to ${name}`;
+  if (was === undefined) return `${name} = ${is}`;
+  return `${name} ${was} → ${is ?? 'default'}`;
+}
+
+/** The files of a machine from which Compose makes its containers. */
+export const CONTAINER_DEFINITION_FILES: readonly string[] = ['docker-compose.yml', '.env'];
+
+/** Returns the text of a machine's file; undefined if there is none or it is not known. */
+type ReadDefinitionFile = (address: string, path: string) => string | undefined;
+
+type Keys = Readonly<Record<string, unknown>>;
+
+/**
+ * Describes the changed values in each node's container definition, such as `FLAG true → True`, by `address/service`.
+ * Leaves out nodes without a change, and nodes whose old definition is unknown.
+ */
+export function describeContainerDefinitionChanges(
+  hosts: readonly CompiledHost[],
+  {
+    deployedText,
+    declaredText,
+  }: { readonly deployedText: ReadDefinitionFile; readonly declaredText: ReadDefinitionFile },
+): Readonly<Record<string, string>> {
+  // Machines of the same shape have the same Compose file.
+  const parsed = new Map<string, Keys>();
+  const valuesIn = ([compose = '', env = '']: readonly (string | undefined)[], service: string) => {
+    const services = parsed.get(compose) ?? servicesIn(compose);
+    parsed.set(compose, services);
+    return services[service] === undefined
+      ? undefined
+      : valuesOf(keysOf(services[service]), parseCompiledConf(env, {}));
+  };
+  const changes = hosts.flatMap(host => {
+    const before = CONTAINER_DEFINITION_FILES.map(path => deployedText(host.address, path));
+    const after = CONTAINER_DEFINITION_FILES.map(path => declaredText(host.address, path));
+    if (before.every((text, at) => text === after[at])) return [];
+    return nodeServicesOf(host).flatMap(({ name }) => {
+      const [was, is] = [valuesIn(before, name), valuesIn(after, name)];
+      const change = was === undefined || is === undefined ? '' : describeValueChanges(was, is);
+      return change === '' ? [] : [[nodeKey(host.address, name), change] as const];
+    });
+  });
+  return Object.fromEntries(changes);
+}
+
+const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
+
+/** Returns the `services` mapping of a Compose file; {} if the file is damaged and cannot be parsed. */
+function servicesIn(compose: string): Keys {
+  try {
+    const document = parseDocument(compose);
+    return document.errors.length > 0 ? {} : keysOf(keysOf(document.toJS())['services']);
+  } catch {
+    return {};
+  }
+}
+
+/**
+ * Returns a Compose service's variables, user, names, CPU settings and ulimits, by name. Leaves out the image and the memory
+ * limit, because a plan describes those separately.
+ */
+function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
+  const { environment, ulimits, command, cpuset, cpu_quota, 'x-memory-nodes': memory_nodes } = service;
+  // `environment` is a list in a compiled file, but a mapping in one that `docker compose config` saved on a machine.
+  const variables = Array.isArray(environment)
+    ? environment.map(line => String(line).split(/=(.*)/s))
+    : Object.entries(keysOf(environment));
+  const words = Array.isArray(command) ? command.map(String) : [];
+  const run_as = words.find((_, at) => words[at - 1]?.endsWith('/as-user.sh'));
+  const namesAt = words.findIndex(word => word.endsWith('/with-names.sh'));
+  const extra_hosts = namesAt < 0 ? undefined : words.slice(namesAt + 1, words.indexOf('--')).join(', ');
+  const limits = Object.entries(keysOf(ulimits)).map(([name, limit]) => [name, keysOf(limit)['hard'] ?? limit]);
+  const filledIn = (value: unknown): string =>
+    String(value).replace(/\$\$|\$\{(\w+)\}/g, (whole, name?: string) =>
+      name === undefined ? '$' : (env.get(name) ?? whole),
+    );
+  return new Map(
+    [...variables, ...Object.entries({ run_as, extra_hosts, cpuset, memory_nodes, cpu_quota }), ...limits].flatMap(
+      ([name, value]) => (value === undefined ? [] : [[String(name), filledIn(value)] as const]),
+    ),
+  );
+}

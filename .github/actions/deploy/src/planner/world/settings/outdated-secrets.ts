@@ -1,0 +1,25 @@
+/** A secret is outdated if an earlier run has replaced the value that this run finds in its environment. */
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { type Advice, anyOf, byHand, command, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
+import type { StorageVolume } from '../nodes/status-rows.ts';
+
+export const bucketKeyVariables = ({ shared_data }: ClusterJson): string[] => [
+  ...new Set(Object.values(shared_data?.secrets ?? {})),
+];
+
+/** New properties wait for current keys, because no run can test them with the keys that the volume keeps. */
+export const isHeldByOutdatedKeys = (volume: StorageVolume | null | undefined): boolean =>
+  volume?.keys_of_run === 'outdated' && !volume.is_up_to_date;
+
+export const describeOutdatedSecrets = (variables: readonly string[]): string =>
+  variables.length === 1
+    ? `${variables[0]} is outdated: it holds a replaced secret, so the cluster keeps its newer one.`
+    : `${joinWithAnd(variables)} are outdated: they hold replaced secrets, so the cluster keeps its newer ones.`;
+
+/** @param verb the command that gives the cluster this kind of secret */
+export const adviceForOutdatedSecrets = (verb: 'deploy' | 'restart'): Advice =>
+  anyOf(
+    way`${byHand('other', 'Update your shell or the GitHub secret')} before you ${RUN_AGAIN}.`,
+    way`To go back on purpose, run ${command(verb, {}, { 'revert-secrets': '' })}.`,
+  );

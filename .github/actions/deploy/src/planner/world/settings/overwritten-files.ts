@@ -1,0 +1,19 @@
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
+import type { ClusterNode } from '../cluster-view.ts';
+import { isDown } from '../nodes/node-state.ts';
+
+export const REPLACE_ADOPTED_CONTAINER = way`${DEPLOY}: that replaces the container, and keeps its data.`;
+
+/** Names the compiled files that keep an adopted container from starting, and says what to do; null if none does. */
+export function findOverwrittenFiles(node: ClusterNode): { readonly paths: string; readonly advice: Advice } | null {
+  const files = node.container?.overwritten_files;
+  if (files === undefined) return null;
+  return {
+    paths: joinWithAnd(files.map(({ path }) => path)),
+    advice:
+      isDown(node) || files.some(({ is_shared }) => is_shared)
+        ? REPLACE_ADOPTED_CONTAINER
+        : way`${DEPLOY} before anything restarts it: that restores its files without a restart.`,
+  };
+}

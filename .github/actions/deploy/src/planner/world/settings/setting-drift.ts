@@ -1,0 +1,215 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
+import { SETTINGS_NODES_CHANGE_THEMSELVES, settingDefault } from '#compiler/releases/live-settings.ts';
+import { isCompilerOwnedKey } from '#compiler/rules/conf.ts';
+import { HIDDEN_VALUE, hideIfSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isContainerUpToDate,
+  observedReleases,
+  readOnlyView,
+} from '../cluster-view.ts';
+import { countNodesByNoun, nodeNounOf } from '../nodes/placement.ts';
+import { UPGRADE_SETTING_NAMES } from '../releases/upgrade-overrides.ts';
+import { defaultReplicasOn } from '../replicas/replica-counts.ts';
+import { findNodeContainer, type SettingDrift, type World } from '../world.ts';
+import type { ConfTexts, RunningSetting } from './conf-sources.ts';
+import { confValueEqualsReportedValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
+import { editedSettingNames, handEditsInForce } from './hand-edits.ts';
+import {
+  confPath,
+  type MachineFileReader,
+  sameOnAllFrontendsPredicate,
+  valueForLiveSettingChange,
+} from './live-changes.ts';
+
+export function settingDriftOfNode({ setting_drift_by_node }: World, key: string): readonly SettingDrift[] {
+  const drift = setting_drift_by_node?.[key];
+  return drift?.known === true ? drift.value : [];
+}
+
+export const handEditsOfNode = (world: World, key: string): readonly SettingDrift[] =>
+  settingDriftOfNode(world, key).filter(({ is_hand_edit }) => is_hand_edit === true);
+
+/** Returns the world in which the node with this key has these settings as declared. */
+export function withSettingDriftCleared(world: World, key: string, names: readonly string[]): World {
+  const drift = settingDriftOfNode(world, key);
+  if (drift.length === 0) return world;
+  const left = knownValue(drift.filter(({ name }) => !names.includes(name)));
+  return { ...world, setting_drift_by_node: { ...world.setting_drift_by_node, [key]: left } };
+}
+
+/** Forgets the setting drift of nodes that have stopped, because a node starts with the values of its conf file. */
+export function forgetDriftOfStoppedNodes(world: World, hasEnded: (key: string) => boolean): World {
+  const all = Object.entries(world.setting_drift_by_node ?? {});
+  const left = all.filter(([key]) => !hasEnded(key));
+  return left.length === all.length ? world : { ...world, setting_drift_by_node: Object.fromEntries(left) };
+}
+
+/** Whether the node's container has stopped or restarted between two observations of its machine. */
+export function hasProcessEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
+  const [was, is] = [findNodeContainer(before, key), findNodeContainer(after, key)];
+  return is?.state !== 'running' || is.started_at !== was?.started_at;
+}
+
+/** Whether somebody has certainly changed a setting that cluster.yaml does not mention. */
+export const isSetByHand = ({ is_in_conf_file, may_be_default }: SettingDrift): boolean =>
+  !is_in_conf_file && !may_be_default;
+
+/** A setting that has drifted to the same value on several FEs, or on several BEs. */
+export interface DriftGroup extends SettingDrift {
+  readonly nodes: readonly ClusterNode[];
+  /** Names the nodes for a message: `the FE on 10.0.0.1`, or `30 BEs (10.0.0.1, 10.0.0.2, 10.0.0.3 and 27 more)`. */
+  readonly nodesText: string;
+  /** One sentence with the line of cluster.yaml that would keep the value. */
+  readonly howToKeepValue: string;
+}
+
+/** Groups the nodes by drifted setting and value. Includes only the drift for which `counts` returns true. */
+export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: ClusterNode) => boolean): DriftGroup[] {
+  const all = [...v.frontends, ...v.backends].flatMap(node =>
+    settingDriftOfNode(v.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
+  );
+  const groups = groupBy(all, ({ node, drift }) => JSON.stringify([node.service.kind, drift]));
+  return [...groups.values()].map(group => {
+    const [{ node, drift }] = group;
+    const nodes = group.map(one => one.node);
+    return { ...drift, nodes, nodesText: describeNodes(nodes), howToKeepValue: howToKeep(drift, node.service.kind) };
+  });
+}
+
+function howToKeep({ name, running_value, may_be_default }: SettingDrift, kind: 'fe' | 'be'): string {
+  if (isCompilerOwnedKey(name)) return `The compiler writes this setting, so \`${kind}_conf\` cannot keep it.`;
+
+  const when = may_be_default ? 'Unless that is the default of its release' : 'To keep it';
+  if (running_value === HIDDEN_VALUE) {
+    const variable = suggestEnvName(name);
+    return `${when}, put the secret into the environment variable ${variable}, and write \`${name}: ${variable}\` under \`${kind}_secrets\` in cluster.yaml.`;
+  }
+
+  const value = /^[\w.%/-]+$/.test(running_value) ? running_value : JSON.stringify(running_value);
+  return `${when}, write \`${name}: ${value}\` under \`${kind}_conf\` in cluster.yaml.`;
+}
+
+/** Names nodes for a message, such as `2 BEs (10.0.0.1, 10.0.0.2)`. */
+export function describeNodes(nodes: readonly ClusterNode[]): string {
+  const services = nodes.map(({ service }) => service.name);
+  const hosts = abbreviateList([...new Set(nodes.map(({ host }) => host.address))], 3);
+  return nodes.length === 1
+    ? `the ${nodeNounOf(services[0] ?? null)} on ${hosts}`
+    : `${countNodesByNoun(services)} (${hosts})`;
+}
+
+/** The runtime settings that each node reports, by `address/service`. */
+export type RunningSettings = Readonly<Record<string, KnownOrUnknown<readonly RunningSetting[]>>>;
+
+/** Returns the text of the node's conf file; '' if it is unknown. */
+export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
+  texts(host.address, confPath(host, service.name)) ?? '';
+
+/** Returns the names of the settings in the compiled conf files of all BEs, and of the edited ones. */
+export const declaredBeSettingNames = (desired: ClusterJson, world: World, texts: ConfTexts): string[] => {
+  const { backends } = readOnlyView(desired, world);
+  const declared = new Set(backends.map(node => confOf(node, texts.declaredText)));
+  const edited = backends.flatMap(node => editedSettingNames(node, texts));
+  return [...new Set([...[...declared].flatMap(text => [...parseCompiledConf(text, {}).keys()]), ...edited])];
+};
+
+/** Compares the values of the running nodes with their declared conf files. */
+export function findSettingDrift(
+  desired: ClusterJson,
+  world: World,
+  texts: ConfTexts,
+  running: RunningSettings,
+): NonNullable<World['setting_drift_by_node']> {
+  const v = readOnlyView(desired, world);
+  const isForAll = sameOnAllFrontendsPredicate(desired, texts.declaredText);
+  // While the release changes, a deploy overrides these settings on purpose.
+  const isHeld = v.frontends.some(
+    ({ machine }) => machine?.fe.state.settings_before_upgrade != null || machine?.fe.state.reads_newer_journal,
+  );
+  const held: readonly string[] = isHeld ? UPGRADE_SETTING_NAMES : [];
+  const found = [...v.frontends, ...v.backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
+    const shown = running[node.key];
+    if (node.container === null) return [];
+    const settings = shown?.known === true ? shown.value : [];
+    const edits = handEditsInForce({ desired, texts }, node, settings);
+    if (edits.length === 0 && shown?.known !== true) return shown === undefined ? [] : [[node.key, shown]];
+    const compare = comparer(desired, node, texts);
+    const skipped = [...held, ...edits.map(({ name }) => name)];
+    const drift = settings
+      .flatMap(setting => (setting.isImmutable || skipped.includes(setting.name) ? [] : compare(setting)))
+      .concat(edits)
+      .map(({ value_to_send, ...one }) =>
+        value_to_send === undefined || (node.service.kind === 'fe' && !isForAll([one.name, value_to_send]))
+          ? one
+          : { ...one, value_to_send },
+      );
+    return drift.length === 0 ? [] : [[node.key, knownValue(drift)]];
+  });
+  return Object.fromEntries(found);
+}
+
+/**
+ * Returns the names of the settings that were changed since this FE started. Returns null if that is not known: its
+ * container is adopted or older than the list, or its conf file keeps such changes out of fe.log.
+ */
+function changedSinceStart({ machine }: ClusterNode, conf: ReadonlyMap<string, string>): readonly string[] | null {
+  const isLogged = /^info$/i.test(conf.get('sys_log_level') ?? 'INFO') && conf.get('sys_log_to_console') !== 'true';
+  return isLogged ? (machine?.fe.state.changed_settings ?? null) : null;
+}
+
+function comparer(
+  desired: ClusterJson,
+  node: ClusterNode,
+  texts: ConfTexts,
+): (setting: RunningSetting) => SettingDrift[] {
+  const { kind } = node.service;
+  const release = observedReleases(node).reported ?? desired.version;
+  const withReplicas = (count = desired.default_replication_num) => ({ DEFAULT_REPLICATION_NUM: String(count) });
+  const text = confOf(node, texts.declaredText);
+  const wanted = parseCompiledConf(text, withReplicas());
+  const deployedReplicas = defaultReplicasOn(node.host.address, texts.deployedText);
+  const there = parseCompiledConf(confOf(node, texts.deployedText), withReplicas(deployedReplicas));
+  const ofClusterYaml = parseCompiledConf(text.split(USER_CONF_SECTION_HEADING)[1] ?? '', {});
+  const changed = kind === 'fe' ? changedSinceStart(node, there) : null;
+  return ({ name, aliases, value, defaultValue: shownDefault }) => {
+    const lineIn = (conf: ReadonlyMap<string, string>) =>
+      [name, ...aliases].map(one => conf.get(one)).find(line => line !== undefined && line !== '');
+    const [line, old] = [lineIn(wanted), lineIn(there)];
+    // The next deploy changes this line, and its plan says so.
+    if (!isContainerUpToDate(node) && line !== old) return [];
+    // Without a line and without a change, the value is the FE's default, whatever our table says.
+    if (line === undefined && changed !== null && ![name, ...aliases].some(one => changed.includes(one))) return [];
+    const byDefault = shownDefault ?? settingDefault(kind, name, release);
+    const expected = line ?? (SETTINGS_NODES_CHANGE_THEMSELVES[kind].has(name) ? null : byDefault);
+    // Skip values that cannot be compared: the node expands `${…}` itself, and some releases mask secrets with
+    // asterisks.
+    if (
+      expected === null ||
+      expected.includes('${') ||
+      /^\*+$/.test(value) ||
+      confValueEqualsReportedValue(value, expected)
+    )
+      return [];
+    // A line that the compiler adds, not the user, is no drift while the node has the default: an adopted or older
+    // container reads that line at its next restart.
+    if (lineIn(ofClusterYaml) === undefined && byDefault !== null && confValueEqualsReportedValue(value, byDefault))
+      return [];
+    const live = line === undefined ? null : valueForLiveSettingChange(kind, name, line, release);
+    return [
+      {
+        name,
+        running_value: hideIfSecret(name, toConfSyntax(value)),
+        expected_value: hideIfSecret(name, toConfSyntax(expected)),
+        is_in_conf_file: line !== undefined,
+        ...(live !== null && { value_to_send: live }),
+        ...(line === undefined && shownDefault === undefined && changed === null && { may_be_default: true as const }),
+      },
+    ];
+  };
+}

@@ -1,0 +1,53 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { MisplacedFolder } from '../../../planner/world/disks/node-data.ts';
+import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
+import { splitIntoLineGroups } from '../session/command-output.ts';
+
+/** observe.sh prints this for a folder without an id. */
+const NO_ID = '-';
+
+interface Backend {
+  readonly service: ServiceName;
+  /** The id in state/; undefined unless the BE is a member and has one. */
+  readonly recordedId: string | undefined;
+  readonly folders: readonly { readonly id: string; readonly path: string }[];
+}
+
+const parseBackend = (text: string): Backend => ({
+  service: (/^name (.+)$/m.exec(text)?.[1] ?? 'starrocks-be') as ServiceName,
+  recordedId: /^owner (\S+)$/m.exec(text)?.[1],
+  folders: [...text.matchAll(/^owned (\S+) (.+)$/gm)].map(([, id = NO_ID, path = '']) => ({ id, path })),
+});
+
+/**
+ * Finds the data folders that hold the data of another BE, as be-entrypoint.sh does, and the empty ones whose data is on
+ * another disk of the machine.
+ * @param backendFacts the fact `be` of observe.sh for each BE
+ * @param elsewhere three lines for each find: the empty folder, the folder with data, and the id in it
+ */
+export function parseMisplacedFolders(
+  backendFacts: readonly string[],
+  elsewhere: string,
+): Pick<ObservedMachine, 'misplaced_folders'> {
+  const backends = backendFacts.map(parseBackend);
+  const finds = splitIntoLineGroups(elsewhere, 3).flatMap(([path = '', found_in = '', id = NO_ID]) => {
+    const seeker = backends.find(({ folders }) => folders.some(folder => folder.path === path));
+    if (seeker === undefined) return { service: 'starrocks-fe' as const, path, found_in };
+    const user = backends.find(({ folders }) => folders.some(folder => folder.path === found_in));
+    // A BE finds its tablets in any of its folders. Without ids, the folder of another BE counts as that BE's.
+    const isItsData = user !== seeker && id === (seeker.recordedId ?? NO_ID) && (id !== NO_ID || user === undefined);
+    return isItsData ? { service: seeker.service, path, found_in } : [];
+  });
+  const all: MisplacedFolder[] = [...backends.flatMap(one => foldersOfOthers(one, backends)), ...finds];
+  return all.length === 0 ? {} : { misplaced_folders: all };
+}
+
+function foldersOfOthers({ service, recordedId, folders }: Backend, all: readonly Backend[]): MisplacedFolder[] {
+  const marked = folders.filter(({ id }) => id !== NO_ID);
+  const own = recordedId ?? marked[0]?.id;
+  const isOfNeighbour = (id: string): boolean => all.some(one => one.service !== service && one.recordedId === id);
+  const doAgree = marked.every(({ id }) => id === marked[0]?.id && !isOfNeighbour(id));
+  return marked
+    .filter(({ id }) => id !== own || isOfNeighbour(id))
+    .map(({ path }) => ({ service, path, ...(doAgree && { differs_only_from_state: true }) }));
+}

@@ -1,0 +1,231 @@
+import { basename } from 'node:path';
+import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { FolderDisk } from '#compiler/health/health-check.ts';
+import type {
+  BeData,
+  DataFolderCopy,
+  FeData,
+  LostFolder,
+  PossiblyOlderFolder,
+} from '../../../planner/world/disks/node-data.ts';
+import { RECOVERY_PHASES } from '../../../planner/world/disks/node-data.ts';
+import type { Container, Disk, ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
+import {
+  type SettingsOverriddenForUpgrade,
+  UPGRADE_SETTING_NAMES,
+} from '../../../planner/world/releases/upgrade-overrides.ts';
+import { splitIntoLineGroups } from '../session/command-output.ts';
+
+/** @param clock the machine's time, in seconds */
+export function parseFeData(text: string, clock: number): FeData {
+  const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
+  const [meta, changed, loads] = [value('meta'), value('changed-settings'), value('loads')];
+  const recovery = RECOVERY_PHASES.find(phase => phase === value('recovery'));
+  const uncompared = [...text.matchAll(/^uncompared (\S+)$/gm)].flatMap(match => match[1] ?? []);
+  const [, bytes, written] = /^last-image (\d+) (\d+)$/m.exec(text) ?? [];
+  return {
+    metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
+    image_journal_id: value('image') === null ? null : Number(value('image')),
+    ...(bytes !== undefined && { image_file: { bytes: Number(bytes), age_seconds: clock - Number(written) } }),
+    cluster_id: /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null,
+    ...(/^version runMode=shared_data$/m.test(text) && {
+      shared_data: true,
+      storage_image_journal_id: value('storage-image') === null ? null : Number(value('storage-image')),
+    }),
+    ...roleOf(text),
+    ...(recovery !== undefined && { recovery }),
+    ...doubtsOf(text, () => value('joining') === null),
+    state: {
+      joined_cluster_id: value('member'),
+      joining: value('joining') !== null,
+      founding: value('founding') !== null,
+      metadata_refused: value('refused') !== null,
+      peers: [...new Set([...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []))].sort(),
+      ...(uncompared.length > 0 && { uncompared_backends: uncompared }),
+      ...(loads !== null && { load_record: loads }),
+      settings_before_upgrade: switchesOf(text),
+      ...unhealthyOf(text),
+      ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),
+      ...(changed !== null && { changed_settings: changed.match(/\w+/g) ?? [] }),
+    },
+  };
+}
+
+/**
+ * Finds the data folders that may be older copies.
+ * @param text for each folder with data, `age <folder>` and a line `<its stamp>,<that of state/>[,<its last write>]`
+ * @param wasUsed whether the node has run with the nth of these folders. A new one has no stamp yet.
+ */
+function doubtsOf(text: string, wasUsed: (nth: number) => boolean): Pick<FeData, 'possibly_older_folders'> {
+  const doubtful = [...text.matchAll(/^age (\/.*)\n(.*)$/gm)].flatMap(
+    ([, path = '', line = ''], nth): PossiblyOlderFolder[] => {
+      const [own = 0, kept = 0, written = 0] = line.split(',').map(word => (/^\d+$/.test(word) ? Number(word) : 0));
+      if (written > 0) return [{ path, evidence: 'write', epoch_seconds: written }];
+      return own < kept && wasUsed(nth) ? [{ path, evidence: 'stamp', epoch_seconds: kept }] : [];
+    },
+  );
+  return doubtful.length === 0 ? {} : { possibly_older_folders: doubtful };
+}
+
+function roleOf(text: string): Pick<FeData, 'node_name' | 'role'> {
+  // Java writes `\:` for each colon of an IPv6 address.
+  const value = (key: string): string | undefined =>
+    new RegExp(`^role ${key}=([\\w.:\\\\-]+)`, 'm').exec(text)?.[1]?.replaceAll('\\', '');
+  const [name, role] = [value('name'), value('role')];
+  return {
+    ...(name !== undefined && { node_name: name }),
+    ...((role === 'FOLLOWER' || role === 'OBSERVER') && { role }),
+  };
+}
+
+/** Parses the FE settings, such as tablet balancing, that were saved before an upgrade; null if one is missing. */
+function switchesOf(text: string): SettingsOverriddenForUpgrade | null {
+  const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
+  // Default this setting to false, because files from older releases of this program lack it.
+  const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
+  const found = UPGRADE_SETTING_NAMES.map(key => [key, written.get(key)] as const);
+  return found.every(([, value]) => value !== undefined)
+    ? (Object.fromEntries(found) as SettingsOverriddenForUpgrade)
+    : null;
+}
+
+function unhealthyOf(text: string): { unhealthy_tablets_before?: number } {
+  const [, count] = /^switch unhealthy (\d+)$/m.exec(text) ?? [];
+  return count === undefined ? {} : { unhealthy_tablets_before: Number(count) };
+}
+
+/** A BE writes the cluster id into its storage folders at its first heartbeat, which comes well within this time. */
+const FIRST_HEARTBEAT_MS = 60_000;
+
+/**
+ * Returns the machine's folders with which an adopted BE has been running. It has no start script that records them.
+ * @param nowMs by the machine's clock
+ */
+function foldersOfAdoptedBackend(container: Container | undefined, nowMs: number): string[] {
+  if (container?.is_adopted !== true || container.state !== 'running') return [];
+  const hasJoined = nowMs - Date.parse(container.started_at) > FIRST_HEARTBEAT_MS;
+  return hasJoined ? Object.values(container.mount_sources_by_target) : [];
+}
+
+export function parseBeData(
+  text: string,
+  host: CompiledHost,
+  { containers, nowMs }: { readonly containers: readonly Container[]; readonly nowMs: number },
+): [ServiceName, BeData] {
+  const name = (/^name (.+)$/m.exec(text)?.[1] ?? 'starrocks-be') as ServiceName;
+  const ids = [...text.matchAll(/^folder (.+)$/gm)].flatMap(match => match[1] ?? []);
+  const carried = ids.filter(id => id !== '-');
+  const storage = carried.length === 0 ? 'empty' : carried.length === ids.length ? 'whole' : 'partial';
+  const folders = storageFolders(
+    text,
+    ids,
+    host.be.find(be => be.name === name),
+  );
+  const container = containers.find(({ service }) => service === name);
+  const inUse = foldersOfAdoptedBackend(container, nowMs);
+  const lost = folders.flatMap(({ path, unmounted, hadData, hasData }) =>
+    (hadData || inUse.includes(path)) && !hasData ? { path, unmounted } : [],
+  );
+  const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
+  const drain = { initial_tablet_count: Number(tablets), elapsed_seconds: Math.max(0, Number(now) - Number(since)) };
+  const owner_id = /^owner (.*)$/m.exec(text)?.[1];
+  const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
+  return [
+    name,
+    {
+      storage,
+      cluster_id: carried[0] ?? null,
+      joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
+      ...(lost.length === 0 ? {} : { lost_folders: lost }),
+      ...doubtsOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
+      ...(owner_id !== undefined && (owner_id === '' ? { is_unclaimed: true } : { owner_id })),
+      ...(tablets === undefined ? {} : { drain }),
+      ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
+    },
+  ];
+}
+
+interface StorageFolder extends LostFolder {
+  /** The machine has recorded that the BE ran with data in this folder. */
+  readonly hadData: boolean;
+  readonly hasData: boolean;
+}
+
+/**
+ * Returns the storage folders of a BE.
+ * @param ids the cluster id in each storage folder, in the service's order; `-` for a folder without one
+ */
+function storageFolders(text: string, ids: readonly string[], be: BeService | undefined): StorageFolder[] {
+  const lines = (word: string) => [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
+  const carried = new Set(lines('carried').map(path => basename(path)));
+  const unmounted = lines('unmounted');
+  return (be?.folders.filter(folder => folder.use === 'storage') ?? []).map(({ host: path, container }, at) => ({
+    path,
+    unmounted: unmounted.includes(path),
+    hadData: carried.has(basename(container)),
+    hasData: ids[at] !== '-',
+  }));
+}
+
+/**
+ * A copy of a data folder counts as nearly complete for this many seconds after it last caught up with the original.
+ */
+const NEAR_SECONDS = 3600;
+
+/**
+ * Parses the progress of the data folders that are being copied to a new place.
+ * @param text for each folder, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
+ * @param clock the machine's time, in seconds
+ */
+export function parseDataMoveProgress(text: string, clock: number): Pick<ObservedMachine, 'data_copies'> {
+  const copies = text.split(/^copy /m).flatMap((part): DataFolderCopy[] => {
+    const path = part.split('\n', 1)[0] ?? '';
+    const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
+    const [from, aside, tablets] = [word('from'), word('aside'), word('tablets')];
+    if (from === undefined || aside === undefined) return [];
+    const isNear = clock - Number(word('near') ?? 0) < NEAR_SECONDS;
+    const state = word('whole') !== undefined ? 'whole' : isNear ? 'near' : 'begun';
+    return [
+      {
+        path,
+        old_folder: from,
+        old_folder_renamed_to: aside,
+        state,
+        ...(tablets !== undefined && { tablet_count: Number(tablets) }),
+      },
+    ];
+  });
+  return copies.length === 0 ? {} : { data_copies: copies };
+}
+
+/**
+ * Parses the free space and write access of the disks that hold a machine's folders.
+ * @param table output of `df -Pk`: a header, then a line for each folder
+ */
+export function parseDisks(folders: string, table: string): Disk[] {
+  const rows = table.split('\n').slice(1);
+  return splitIntoLineGroups(folders, 2).map(([path = '', access], index) => ({
+    path,
+    ...parseDfRow(rows[index] ?? ''),
+    access: accessOf(access),
+  }));
+}
+
+/** @param table one row of `df -Pk` for each line of `folders`, without a heading */
+export function parseFormerDisks(folders: string, table: string): FolderDisk[] {
+  const rows = table.split('\n');
+  return splitIntoLineGroups(folders, 1).map(([path = ''], index) => ({ path, ...parseDfRow(rows[index] ?? '') }));
+}
+
+function parseDfRow(row: string): Pick<Disk, 'free_bytes' | 'total_bytes' | 'mount_point'> {
+  // Match from the right: the name of a network share may contain blanks.
+  const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(row) ?? [];
+  return {
+    free_bytes: Number(free) * 1024,
+    total_bytes: Number(total) * 1024,
+    ...(mount !== undefined && { mount_point: mount }),
+  };
+}
+
+const accessOf = (said: string | undefined): Disk['access'] =>
+  said === 'writable' || said === 'read-only' ? said : 'forbidden';

@@ -1,0 +1,52 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import type { BeNode, ClusterNode, FeNode } from '../../../planner/world/cluster-view.ts';
+import { dataFoldersOf } from '../../../planner/world/nodes/placement.ts';
+import type { ExecResult } from '../../ssh/connection.ts';
+
+/** The tool of BDB JE that StarRocks ships. It prints the range of entries of each file of the journal. */
+const PRINT_JOURNAL =
+  'exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" -jar /opt/starrocks/fe/lib/starrocks-bdb-je-*.jar DbPrintLog -h /journal -vd';
+
+/** Returns the folders on the machine that the node's container uses for its data, or else the declared ones. */
+const foldersInUse = ({ service, container }: ClusterNode): string[] =>
+  dataFoldersOf(service).map(folder => container?.mount_sources_by_target[folder.container] ?? folder.host);
+
+/** Returns the command that reads an FE's journal, in a container of its own that can change nothing. */
+export const journalEndCommand = (node: FeNode): string =>
+  [
+    ...['docker', 'run', '--rm', '--network', 'none', '--entrypoint', 'sh'],
+    ...['--volume', `${foldersInUse(node)[0]}/bdb:/journal:ro`, node.container?.image ?? node.service.image],
+    ...['-c', PRINT_JOURNAL],
+  ]
+    .map(shellQuote)
+    .join(' ');
+
+/** Prints the token by which the nodes of a cluster know each other. It is a secret, so no observation keeps it. */
+export const clusterTokenCommand = (node: FeNode): string =>
+  ['sed', '-n', 's/^token=//p', `${foldersInUse(node)[0]}/image/VERSION`].map(shellQuote).join(' ');
+
+export const parseClusterToken = (result: ExecResult): KnownOrUnknown<string> =>
+  result.exitCode === 0 && result.stdout.trim() !== '' ? knownValue(result.stdout.trim()) : failureOf(result);
+
+const failureOf = ({ exitCode, stderr }: ExecResult): KnownOrUnknown<never> =>
+  unknownWithReason(stderr.trim().split('\n')[0]?.slice(0, 200) || `exit code ${exitCode}`);
+
+/** Returns the number (VLSN) of the journal's last entry. */
+export function parseJournalEnd(result: ExecResult): KnownOrUnknown<number> {
+  // The tool prints on stderr, and groups the digits.
+  const ends = [...`${result.stdout}\n${result.stderr}`.matchAll(/lastVLSN = (\d[\d,.]*)/g)].map(([, end = '']) =>
+    Number(end.replace(/\D/g, '')),
+  );
+  return result.exitCode === 0 && ends.length > 0 ? knownValue(Math.max(...ends)) : failureOf(result);
+}
+
+/** A BE keeps each tablet in `data/<shard>/<tablet>`. A lost disk has no such folder. */
+const LIST_TABLETS =
+  'for one; do [ ! -e "$one/data" ] || find "$one/data/" -ignore_readdir_race -mindepth 2 -maxdepth 2 -printf "%f\\n" || exit; done';
+
+export const storedTabletsCommand = (node: BeNode): string =>
+  ['sh', '-c', LIST_TABLETS, 'sh', ...foldersInUse(node)].map(shellQuote).join(' ');
+
+export const parseStoredTablets = (result: ExecResult): KnownOrUnknown<readonly string[]> =>
+  result.exitCode === 0 ? knownValue(result.stdout.match(/^\d+$/gm) ?? []) : failureOf(result);

@@ -1,0 +1,334 @@
+import { basename } from 'node:path';
+import { pack } from 'tar-stream';
+import {
+  AUXILIARY_SERVICE_DATA_FOLDERS,
+  type ClusterJson,
+  type CompiledHost,
+  DEFAULT_BE_DOWN_TOLERANCE_SECONDS,
+  type ServiceName,
+} from '#compiler/contract/cluster-json.ts';
+import { clusterJsonDigest } from '../../../planner/world/deployed-state.ts';
+import type { DataMove } from '../../../planner/world/disks/data-moves.ts';
+import { filledFoldersOf } from '../../../planner/world/disks/filled-folders.ts';
+import { loadRecordText } from '../../../planner/world/loads/load-record.ts';
+import type { MachineOperation } from '../../../planner/world/machine-operations.ts';
+import type { DeployMarker, LockOwner } from '../../../planner/world/machines/observed-machine.ts';
+import { nodeServicesOf, serviceStateFolder } from '../../../planner/world/nodes/placement.ts';
+import { stopsService } from '../../../planner/world/operation.ts';
+import { UPGRADE_SETTING_NAMES } from '../../../planner/world/releases/upgrade-overrides.ts';
+import { nodeKey } from '../../../planner/world/world.ts';
+import leaveDataScript from '../disks/leave-data.sh';
+import moveDataScript from '../disks/move-data.sh';
+import rebootScript from '../machines/reboot.sh';
+import adoptScript from '../nodes/adopt.sh';
+import liveScript from '../settings/live.sh';
+import { NodeSecrets, type SecretsFile } from '../settings/node-secrets.ts';
+import notesScript from './notes.sh';
+import type { SessionRequest } from './request-channel.ts';
+
+/** An operation that the shell on a machine (session.sh) carries out while the run holds that machine's lock. */
+export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
+
+/** The data of the current deploy that is needed to turn an operation into a request for the shell on a machine. */
+export interface SessionRequestContext {
+  readonly cluster: ClusterJson;
+  /** The host's compiled files by path. */
+  readonly filesByPath: ReadonlyMap<string, Buffer>;
+  readonly lockOwner: Omit<LockOwner, 'since'>;
+  readonly repository: string;
+  /** Secret values, by the name of their environment variable. */
+  readonly service_secrets?: Readonly<Record<string, string>>;
+  /** Without it, the nodes get `service_secrets` whatever they have had. */
+  readonly nodeSecrets?: NodeSecrets;
+}
+
+/** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
+export const PRE_REBOOT_COMMAND_TIMEOUT_SECONDS = 1800;
+/** How long to wait for an FE to exit gracefully. StarRocks ends it after 60 s (max_graceful_exit_time_second). */
+const GRACEFUL_EXIT_SECONDS = 90;
+
+/**
+ * How many seconds a machine copies data for one request; the next request continues the copy. Short requests let the
+ * machine stop soon if the run dies.
+ */
+const SLICE_SECONDS = '20';
+
+/** Whether the operation is a step in moving a node's data to another folder. Such a step may take many requests. */
+export const isDataMoveOperation = ({ kind }: SessionOperation): boolean =>
+  kind === 'copyData' || kind === 'moveData' || kind === 'leaveData';
+
+/**
+ * Returns how long a BE may stay stopped: 70 % of the time after which StarRocks copies its tablets to other BEs. The
+ * rest is left for the BE to start.
+ */
+const downSeconds = ({ be_awaited_seconds: awaited = DEFAULT_BE_DOWN_TOLERANCE_SECONDS }: ClusterJson): number =>
+  Math.round(awaited * 0.7);
+
+const pairsOf = (folders: readonly DataMove[]): string[] =>
+  folders.flatMap(({ oldFolder, newFolder }) => [oldFolder, newFolder]);
+
+/**
+ * Returns how many seconds an operation waits for an FE to exit gracefully before it stops the container; 0 for no
+ * wait.
+ */
+export const gracefulExitSeconds = (operation: SessionOperation): number =>
+  stopsService(operation) && operation.graceful ? GRACEFUL_EXIT_SECONDS : 0;
+
+type Words<Kind> = (
+  operation: Extract<SessionOperation, { readonly kind: Kind }>,
+  host: CompiledHost,
+  deployed: SessionRequestContext,
+) => readonly string[];
+
+/**
+ * For each kind of operation, builds the arguments of the shell function `do_KIND` that carries it out on the machine.
+ */
+const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
+  stage: (_, { digest, files }) => [digest, files.map(file => `${file.sha256}  ${file.path}\n`).join('')],
+  pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
+  activate: (operation, host, deployed) => [
+    operation.service,
+    operation.expected_digest ?? '',
+    operation.digest,
+    host.digest,
+    deployMarkerText(deployed),
+    dataMounts(host, operation.service).join('\n'),
+    String(gracefulExitSeconds(operation)),
+    nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
+    filledFolders(host, operation.service).join('\n'),
+    ...pathsOf(host, operation.service),
+  ],
+  refresh: ({ only_paths }, host, deployed) => [
+    host.digest,
+    deployMarkerText(deployed),
+    ...(only_paths ?? host.files.map(file => file.path)),
+  ],
+  writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
+  writeSwitches: ({ switches, unhealthy_tablets_before, reads_newer_journal }) => [
+    ...(switches === null ? [] : UPGRADE_SETTING_NAMES.map(key => `${key} ${switches[key]}`)),
+    ...(unhealthy_tablets_before === null ? [] : [`unhealthy ${unhealthy_tablets_before}`]),
+    ...(reads_newer_journal ? ['reads_newer true'] : []),
+  ],
+  writeDrain: ({ service, tablet_count }, host) => [
+    serviceStateFolder(host, service),
+    ...(tablet_count === null ? [] : [String(tablet_count)]),
+  ],
+  writeBlacklisted: ({ service, frontends }, host) => [serviceStateFolder(host, service), ...frontends],
+  copyMetadata: (operation, host) => [
+    feFolderOnHost(host, 'meta'),
+    operation.release,
+    operation.expected_digest,
+    String(gracefulExitSeconds(operation)),
+  ],
+  writeRecovery: ({ phase }, host) => [
+    feFolderOnHost(host, 'meta'),
+    feFolderOnHost(host, 'state-copy'),
+    ...(phase === null ? [] : [phase]),
+  ],
+  claimFolders: ({ service, folders }, host) => [service, serviceStateFolder(host, service), ...folders],
+  writeLoads: () => [],
+  writeUncompared: ({ endpoints }) => [...endpoints],
+  asideMetadata: ({ reason }, host) => [
+    feFolderOnHost(host, 'meta'),
+    feFolderOnHost(host, 'state-copy'),
+    reason.replace(/[^A-Za-z0-9]+/g, '-').slice(0, 60),
+  ],
+  adopt: ({ service, container_id, digest }, host, deployed) => [
+    service,
+    container_id,
+    digest,
+    host.digest,
+    deployMarkerText(deployed),
+    ...pathsOf(host, service),
+  ],
+  restoreFile: ({ service, expected_digest, file }, host, deployed) => [
+    service,
+    expected_digest,
+    file.path,
+    file.container_path,
+    file.sha256,
+    file.is_read_by_root ? '077' : '022',
+    withSecrets(file.substitute ?? '', service, secretValuesOf(service, host, deployed)),
+  ],
+  announce: ({ service, expected_digest, started_at, setting_names }) => [
+    service,
+    expected_digest,
+    started_at,
+    setting_names.join(),
+  ],
+  settle: ({ service, expected_digest, started_at, digest, conf_path }, host, deployed) => [
+    service,
+    expected_digest,
+    started_at,
+    digest,
+    host.digest,
+    deployMarkerText(deployed),
+    conf_path,
+  ],
+  decline: ({ service, expected_digest, digest }) => [service, expected_digest, digest],
+  limitMemory: ({ service, expected_digest, digest, bytes }, _, deployed) => [
+    service,
+    expected_digest,
+    digest,
+    String(bytes),
+    deployMarkerText(deployed),
+  ],
+  restart: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
+  stop: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
+  removeContainer: ({ service, expected_digest }) => [service, expected_digest],
+  retire: ({ service, folders }, host, deployed) => [
+    deployMarkerText(deployed),
+    serviceStateFolder(host, service),
+    copyOf(host, service),
+    ...folders,
+  ],
+  forgetDisks: ({ service, folders }, host) => {
+    const lost = foldersOf(host, service).filter(({ use, host: path }) => use === 'storage' && folders.includes(path));
+    const names = lost.flatMap(folder => [basename(folder.container), folder.host]);
+    return [service, serviceStateFolder(host, service), copyOf(host, service), ...names];
+  },
+  asideStorage: ({ service, folders }, host) => [
+    service,
+    serviceStateFolder(host, service),
+    copyOf(host, service),
+    ...folders,
+  ],
+  copyData: ({ service, tablet_count, folders }) => [service, SLICE_SECONDS, String(tablet_count), ...pairsOf(folders)],
+  moveData: (operation, _, { cluster }) => [
+    operation.service,
+    SLICE_SECONDS,
+    operation.expected_digest ?? '',
+    String(gracefulExitSeconds(operation)),
+    String(downSeconds(cluster)),
+    ...pairsOf(operation.folders),
+  ],
+  leaveData: ({ service, copies }) => [service, ...copies.map(({ path }) => path)],
+  planReboot: () => [],
+  awaitInhibitors: () => [],
+  runCommand: ({ command }) => [String(PRE_REBOOT_COMMAND_TIMEOUT_SECONDS), command],
+  reboot: ({ services }) => services,
+  endReboot: () => [],
+};
+
+/**
+ * Shell scripts for rare operations. They are not loaded when a machine's shell starts, but sent with each request that
+ * needs them.
+ */
+export const ON_DEMAND_SCRIPTS = [adoptScript, leaveDataScript, liveScript, moveDataScript, notesScript, rebootScript];
+
+/**
+ * Turns an operation into a request for the shell on a machine (session.sh): its name, arguments and standard input.
+ */
+export async function sessionRequestFor(
+  operation: SessionOperation,
+  host: CompiledHost,
+  deployed: SessionRequestContext,
+): Promise<SessionRequest> {
+  const { kind } = operation;
+  const request = { operationName: kind, args: (words[kind] as Words<unknown>)(operation, host, deployed) };
+  const script = ON_DEMAND_SCRIPTS.find(text => text.includes(`\ndo_${kind}() {`));
+  if (script !== undefined) return { ...request, payload: Buffer.from(script) };
+  if (kind === 'writeLoads') return { ...request, payload: Buffer.from(`${loadRecordText(operation.record)}\n`) };
+  if (kind === 'stage') return { ...request, payload: await archive(host, deployed.filesByPath) };
+  if (kind === 'pull') return { ...request, payload: dockerLoginConfig(operation.image, deployed) };
+  if (kind !== 'activate' && kind !== 'restart') return request;
+  return { ...request, payload: secretsOf(operation.service, host, deployed) };
+}
+
+/**
+ * Returns the secrets of a service as lines NAME=value. They are sent on standard input, never as command arguments.
+ */
+function secretsOf(name: ServiceName, host: CompiledHost, deployed: SessionRequestContext): Buffer {
+  const lines = [...secretValuesOf(name, host, deployed)].map(([variable, value]) => `${variable}=${value}\n`);
+  return Buffer.from(lines.join(''));
+}
+
+/** Returns the secrets of a service by the name of their variable in its container. */
+function secretValuesOf(
+  name: ServiceName,
+  host: CompiledHost,
+  { service_secrets = {}, nodeSecrets = new NodeSecrets([host], service_secrets, 'revert') }: SessionRequestContext,
+): SecretsFile {
+  return nodeSecrets.fileFor(nodeKey(host.address, name));
+}
+
+/** Writes the secrets into a conf file. An FE reads it as Java properties, where a backslash escapes. */
+const withSecrets = (conf: string, name: ServiceName, secrets: ReadonlyMap<string, string>): string =>
+  conf.replace(/\$\{(SECRET_\w+)\}/g, (_, variable: string) => {
+    const value = secrets.get(variable) ?? '';
+    return name === 'starrocks-fe' ? value.replaceAll('\\', '\\\\') : value;
+  });
+
+/** Returns a Docker config.json with the login for the image's registry; empty if the run has no such login. */
+export function dockerLoginConfig(
+  image: string,
+  { cluster: { registry_login: login }, service_secrets = {} }: SessionRequestContext,
+): Buffer {
+  const [first = '', ...more] = image.split('/');
+  // Docker treats the first part as a registry if it looks like a host name.
+  const registry = more.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';
+  if (login === undefined || login.registry !== registry) return Buffer.alloc(0);
+  const auth = Buffer.from(`${login.user}:${service_secrets[login.password_env] ?? ''}`).toString('base64');
+  const name = registry === 'docker.io' ? 'https://index.docker.io/v1/' : registry;
+  return Buffer.from(JSON.stringify({ auths: { [name]: { auth } } }));
+}
+
+/** Returns the paths of the files that are installed with this service: its own, and those shared by all services. */
+const pathsOf = ({ files }: CompiledHost, service: ServiceName): string[] =>
+  files.filter(file => file.service === null || file.service === service).map(file => file.path);
+
+const foldersOf = (host: CompiledHost, name: ServiceName) =>
+  nodeServicesOf(host).find(service => service.name === name)?.folders ?? [];
+
+export const feFolderOnHost = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
+  fe?.folders.find(folder => folder.use === use)?.host ?? '';
+
+/** Returns `<folder in the container> <folder on the machine>` for each folder with the service's persistent data. */
+function dataMounts(host: CompiledHost, name: ServiceName): string[] {
+  const data = foldersOf(host, name).filter(({ use }) => use === 'meta' || use === 'storage');
+  const tool = host.tools?.find(one => one.name === name);
+  return [
+    ...data.map(folder => `${folder.container} ${folder.host}`),
+    ...(tool === undefined ? [] : [`${AUXILIARY_SERVICE_DATA_FOLDERS[tool.kind]} ${tool.data}`]),
+  ];
+}
+
+/** Returns `<use> <folder on the machine>` for each folder in which the service creates files. */
+const filledFolders = (host: CompiledHost, name: ServiceName): string[] =>
+  filledFoldersOf(host).flatMap(({ service, use, path }) => (service === name ? `${use} ${path}` : []));
+
+/**
+ * Returns the folders in which a machine keeps a second copy of its list of the cluster's FEs. They are next to its
+ * FE's metadata, or next to its BEs' data if it has no FE.
+ */
+const copiesOf = ({ fe, be }: CompiledHost): string[] =>
+  (fe === null ? be : [fe]).flatMap(({ folders }) =>
+    folders.filter(folder => folder.use === 'state-copy').map(folder => folder.host),
+  );
+
+const copyOf = (host: CompiledHost, service: ServiceName): string =>
+  foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? serviceStateFolder(host, service);
+
+export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequestContext): string {
+  const { commit, run } = lockOwner;
+  return JSON.stringify({
+    cluster: cluster.cluster,
+    repository,
+    commit,
+    run,
+    time: new Date().toISOString(),
+    cluster_json: clusterJsonDigest(cluster),
+  } satisfies DeployMarker);
+}
+
+/** Packs the host's files as a tar; the same files always give the same bytes. */
+async function archive(host: CompiledHost, files: ReadonlyMap<string, Buffer>): Promise<Buffer> {
+  const tar = pack();
+  for (const { path, mode } of host.files) {
+    tar.entry({ name: path, mode: Number.parseInt(mode, 8), mtime: new Date(0) }, files.get(path) ?? Buffer.alloc(0));
+  }
+  tar.finalize();
+  const chunks: Buffer[] = [];
+  for await (const chunk of tar) chunks.push(chunk as Buffer);
+  return Buffer.concat(chunks);
+}

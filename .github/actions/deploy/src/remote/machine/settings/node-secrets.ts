@@ -1,0 +1,174 @@
+/*
+ * A node reads its secrets from state/NODE/secrets, as lines NAME=value. After a change, one more line lists the replaced
+ * values, newest first, in format 1: `STARROCKS_HA_REPLACED_1=VARIABLE:SALT:HASH …`. VARIABLE is the environment variable
+ * that brought the newer value, so a commit that has named another variable can be reverted.
+ */
+import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { DeployError } from '../../../base/error.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { newSalt, REMEMBERED_SECRETS, slowHash } from '../../../base/safe-text/secret-hash.ts';
+import { nodeServicesOf } from '../../../planner/world/nodes/placement.ts';
+import { nodeKey } from '../../../planner/world/world.ts';
+import type { MachineConnections } from '../session/connections.ts';
+
+const REPLACED = 'STARROCKS_HA_REPLACED_1';
+
+/** The lines of a node's file, by name. */
+export type SecretsFile = ReadonlyMap<string, string>;
+
+/** One entry of a node's `fe_secrets` or `be_secrets`. */
+interface DeclaredSecret {
+  /** `address/service` */
+  readonly node: string;
+  /** Its name in the node's file. */
+  readonly name: string;
+  /** The environment variable from which a run reads it. */
+  readonly variable: string;
+}
+
+export const declaredSecretsOf = (host: CompiledHost): DeclaredSecret[] =>
+  nodeServicesOf(host).flatMap(({ name: service, secrets = {} }) =>
+    Object.entries(secrets).map(([name, variable]) => ({ node: nodeKey(host.address, service), name, variable })),
+  );
+
+/** Prints one line for each service. A node that is new has no file yet. */
+const READ_SCRIPT = `dir=$1; shift
+for service; do
+  file=$dir/state/\${service#starrocks-}/secrets
+  printf '\\nsecrets %s ' "$service"
+  [ ! -r "$file" ] || base64 -w 0 "$file" || exit 1
+done
+echo`;
+
+/** Returns the files of a machine's nodes, by `address/service`. @throws DeployError if it cannot tell */
+export async function readSecretsFiles(
+  connections: Pick<MachineConnections, 'exec'>,
+  host: CompiledHost,
+): Promise<Map<string, SecretsFile>> {
+  const services = nodeServicesOf(host).map(({ name }) => name);
+  const command = ['sh', '-c', READ_SCRIPT, 'sh', host.deploy_dir, ...services].map(shellQuote).join(' ');
+  const { stdout, exitCode } = await connections.exec(host, command);
+
+  const fileOf = (service: ServiceName): SecretsFile => {
+    const [, encoded] = new RegExp(`^secrets ${service} (\\S*)$`, 'm').exec(stdout) ?? [];
+    if (exitCode !== 0 || encoded === undefined) throw unreadError(host);
+    const lines = Buffer.from(encoded, 'base64')
+      .toString()
+      .matchAll(/(\w+)=([^\n]*)/g);
+    return new Map([...lines].map(([, name = '', value = '']) => [name, value]));
+  };
+  return new Map(services.map(service => [nodeKey(host.address, service), fileOf(service)]));
+}
+
+const unreadError = ({ address, deploy_dir }: CompiledHost): DeployError =>
+  new DeployError({
+    code: 'E_OBSERVE',
+    host: address,
+    message: `${address} could not read the secrets of its nodes.`,
+    hint: `Run this again. If it fails again, check ${deploy_dir}/state/*/secrets there, and delete a file that is damaged.`,
+  });
+
+/** Environment variables, by what the start of some nodes does with their secrets. */
+export interface SecretChanges {
+  readonly changed: readonly string[];
+  /** The nodes keep a newer value. */
+  readonly outdated: readonly string[];
+  /** The run lacks the variable, which only a run that changes nothing may. */
+  readonly unknown: readonly string[];
+}
+
+/** Chooses the secrets with which each node starts: those of the run, unless an earlier run has replaced them. */
+export class NodeSecrets {
+  readonly #declared: readonly DeclaredSecret[];
+  readonly #given: Readonly<Record<string, string>>;
+  readonly #policy: 'keep newer' | 'revert';
+  readonly #filesByNode = new Map<string, SecretsFile>();
+  /** All nodes of a run share the salt, or a later run would compute a slow hash for each of them. */
+  readonly #salt = newSalt();
+
+  /** @param given the run's values, by environment variable */
+  constructor(
+    hosts: readonly CompiledHost[],
+    given: Readonly<Record<string, string>>,
+    policy: 'keep newer' | 'revert',
+  ) {
+    this.#declared = hosts.flatMap(declaredSecretsOf);
+    this.#given = given;
+    this.#policy = policy;
+  }
+
+  /** Takes the files as they are before the run's changes. */
+  addFiles(filesByNode: ReadonlyMap<string, SecretsFile>): void {
+    for (const [node, file] of filesByNode) this.#filesByNode.set(node, file);
+  }
+
+  /** Returns the file with which a node starts; it is empty for a node without secrets. */
+  fileFor(node: string): SecretsFile {
+    const secrets = this.#declared.filter(secret => secret.node === node);
+    const file = new Map(secrets.map(secret => [secret.name, this.#chosenValue(secret)]));
+
+    const byVariable = groupBy(secrets, ({ variable }) => variable);
+    const replaced = [...byVariable.values()].flatMap(([secret]) => this.#replacedAfterStart(secret));
+    return replaced.length === 0 ? file : file.set(REPLACED, replaced.join(' '));
+  }
+
+  changesAtStartOf(nodes: ReadonlySet<string>): SecretChanges {
+    const starting = this.#declared.filter(({ node }) => nodes.has(node));
+    const variablesOf = (isMeant: (secret: DeclaredSecret) => boolean): string[] =>
+      [...new Set(starting.filter(isMeant).map(({ variable }) => variable))].sort();
+    const hasValue = (secret: DeclaredSecret): boolean => this.#storedValue(secret) !== undefined;
+
+    return {
+      changed: variablesOf(secret => hasValue(secret) && this.#storedValue(secret) !== this.#chosenValue(secret)),
+      outdated: variablesOf(secret => this.#holderOfNewerValue(secret) !== undefined),
+      unknown: variablesOf(secret => hasValue(secret) && this.#given[secret.variable] === undefined),
+    };
+  }
+
+  #storedValue({ node, name }: DeclaredSecret): string | undefined {
+    return this.#filesByNode.get(node)?.get(name);
+  }
+
+  #replacedValues({ node, variable }: DeclaredSecret): string[] {
+    const entries = this.#filesByNode.get(node)?.get(REPLACED)?.split(' ') ?? [];
+    return entries.filter(entry => entry.startsWith(`${variable}:`));
+  }
+
+  /** Finds a node on which the run's value has been replaced. A node that is new learns that only from the others. */
+  #holderOfNewerValue({ variable }: DeclaredSecret): DeclaredSecret | undefined {
+    const given = this.#given[variable];
+    if (given === undefined || this.#policy === 'revert') return undefined;
+    return this.#declared.find(
+      other =>
+        other.variable === variable &&
+        this.#storedValue(other) !== undefined &&
+        this.#replacedValues(other).some(entry => standsFor(entry, given)),
+    );
+  }
+
+  #chosenValue(secret: DeclaredSecret): string {
+    const holder = this.#holderOfNewerValue(secret);
+    if (holder !== undefined) return this.#storedValue(secret) ?? this.#storedValue(holder) ?? '';
+    return this.#given[secret.variable] ?? this.#storedValue(secret) ?? '';
+  }
+
+  /** A new node takes over the list of another, so that the list outlives the machines. */
+  #replacedAfterStart(secret: DeclaredSecret): string[] {
+    const { variable } = secret;
+    const stored = this.#storedValue(secret);
+    const chosen = this.#chosenValue(secret);
+    const isAlike = (other: DeclaredSecret): boolean =>
+      other.variable === variable && this.#storedValue(other) === chosen;
+    if (stored === undefined) return this.#replacedValues(this.#declared.find(isAlike) ?? secret);
+    if (stored === chosen) return this.#replacedValues(secret);
+
+    const earlier = this.#replacedValues(secret).filter(entry => !standsFor(entry, chosen));
+    return [`${variable}:${this.#salt}:${slowHash(stored, this.#salt)}`, ...earlier].slice(0, REMEMBERED_SECRETS);
+  }
+}
+
+function standsFor(entry: string, value: string): boolean {
+  const [, salt = '', hash] = entry.split(':');
+  return slowHash(value, salt) === hash;
+}

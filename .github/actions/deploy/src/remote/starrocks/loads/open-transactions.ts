@@ -1,0 +1,75 @@
+import { parseStarRocksTime } from '../../../planner/world/nodes/member-rows.ts';
+import type { OpenTransaction } from '../../../planner/world/replicas/drain-facts.ts';
+import type { Database } from '../databases.ts';
+import { sanitizeNumericId } from '../replicas/replicas.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { parseFrontendRows, type SqlRow, SqlRowReader } from '../session/rows.ts';
+import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
+
+/** Nobody has to wait for a committed transaction: its replicas are already chosen, and a majority of them is enough. */
+const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
+
+export const showRunningTransactionsStatement = ({ id }: Database): string =>
+  `SHOW PROC '/transactions/${sanitizeNumericId(id)}/running'`;
+
+/**
+ * Reads the uncommitted transactions, the oldest first. That takes no lock of a database or table.
+ * @param databases null for all
+ * @throws SqlFailure
+ */
+export async function readOpenTransactions(
+  sql: SqlConnection,
+  databases: readonly Database[] | null,
+): Promise<OpenTransaction[]> {
+  const found: { readonly database: Database; readonly row: SqlRow }[] = [];
+  for (const database of databases ?? (await listDatabasesWithTransactions(sql))) {
+    // The database may have been dropped in the meantime.
+    const rows = await sql.query(showRunningTransactionsStatement(database)).catch(emptyRowsOnNotFoundError);
+    for (const row of rows) if (UNCOMMITTED.has(row['TransactionStatus'] ?? '')) found.push({ database, row });
+  }
+  if (found.length === 0) return [];
+  const now = await readLeadersTime(sql);
+  return found.map(({ database, row }) => parseTransaction(database, row, now)).sort((a, b) => +a.id - +b.id);
+}
+
+/** Returns each of their databases once. */
+export const databasesOf = (all: readonly { readonly database: Database }[]): Database[] => [
+  ...new Map(all.map(({ database }) => [database.id, database])).values(),
+];
+
+const listDatabasesWithTransactions = async (sql: SqlConnection): Promise<Database[]> =>
+  (await sql.query("SHOW PROC '/transactions'")).map(({ DbId: id = '', DbName: name = '' }) => ({ id, name }));
+
+/** The zone in which SHOW prints times differs by release. The newest heartbeat has that zone, and is seconds old. */
+async function readLeadersTime(sql: SqlConnection): Promise<number> {
+  const beats = parseFrontendRows(await sql.query('SHOW FRONTENDS')).flatMap(row => row.last_heartbeat ?? []);
+  return Math.max(...beats.map(parseStarRocksTime));
+}
+
+function parseTransaction(database: Database, row: SqlRow, now: number): OpenTransaction {
+  const columns = new SqlRowReader("SHOW PROC '/transactions/…/running'", row);
+  const secondsSince = (column: string): number => Math.max(0, (now - parseStarRocksTime(row[column] ?? '')) / 1000);
+  const is_prepared = columns.text('TransactionStatus') === 'PREPARED';
+  // A prepared transaction gets a new time limit (TransactionState.isTimeout), which older releases do not show.
+  const [since, limitMs] = is_prepared ? ['PreparedTime', 'PreparedTimeoutMs'] : ['PrepareTime', 'TimeoutMs'];
+  const left = Number(row[limitMs]) / 1000 - secondsSince(since);
+  return {
+    id: columns.text('TransactionId'),
+    database,
+    label: columns.text('Label'),
+    is_prepared,
+    age_seconds: secondsSince('PrepareTime'),
+    seconds_until_timeout: left > 0 ? left : null,
+  };
+}
+
+/** Returns the ids of the tables that a transaction writes to; [] while it still loads, and once it is gone. */
+export async function readTableIdsOfTransaction(
+  sql: SqlConnection,
+  { id, database }: OpenTransaction,
+): Promise<string[]> {
+  const rows = await sql
+    .query(`SHOW PROC '/transactions/${sanitizeNumericId(database.id)}/running/${sanitizeNumericId(id)}'`)
+    .catch(emptyRowsOnNotFoundError);
+  return rows.map(row => row['TableId'] ?? '');
+}

@@ -1,0 +1,169 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
+import type { OpenTransaction } from '../../../planner/world/replicas/drain-facts.ts';
+import {
+  type FeQueryOptions,
+  type MachineRoute,
+  queryFeOrFailureReason,
+  withStreamsToNodePort,
+} from '../cluster-state.ts';
+import type { Database } from '../databases.ts';
+import { httpGet } from '../nodes/node-http.ts';
+import type { SqlConnection } from '../session/client.ts';
+import type { SqlRow } from '../session/rows.ts';
+import { errorMessageWithoutPeriod, SqlFailure } from '../session/sql-failure.ts';
+import { databasesOf } from './open-transactions.ts';
+
+/** Numbers of running jobs that the restart of a BE or of the leader would set back, by kind. */
+export type RunningJobs = ReadonlyMap<string, number>;
+
+/**
+ * Patterns for the lines of the leader's /metrics page that count running jobs (MetricRepo.java). These cover all
+ * databases, so one request is enough. Stream loads and INSERTs are left out: they are short, and on a busy cluster
+ * some always run.
+ */
+const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
+  ['schema change', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="SCHEMA_CHANGE").*\} (\d+)/],
+  ['rollup', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="ROLLUP").*\} (\d+)/],
+  ['load', /^starrocks_fe_job\{(?=.*type="(?:BROKER|SPARK)")(?=.*state="(?:ETL|LOADING)").*\} (\d+)/],
+];
+
+const METRICS_BYTES = 16 * 2 ** 20;
+
+/** Counts running jobs. Unknown if none is found, and the leader did not report every kind. */
+export async function observeRunningJobs(
+  leader: MachineRoute,
+  { http_port, ...options }: FeQueryOptions & { readonly http_port: number },
+): Promise<KnownOrUnknown<RunningJobs>> {
+  const place = { host: leader.address, port: http_port, path: '/metrics' };
+  const metrics = withStreamsToNodePort(leader, http_port, options, async connect => {
+    const { status, body } = await httpGet(await connect(), place, METRICS_BYTES);
+    return status === 200 ? knownValue(countJobsInMetrics(body)) : unknownWithReason(`/metrics answers with ${status}`);
+  });
+  const parts = await Promise.all([
+    metrics.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
+    queryFeOrFailureReason(leader, options, countRunningBackups),
+  ]);
+  const jobs = new Map(parts.flatMap(part => (part.known ? [...part.value] : [])));
+  return parts.find(part => !part.known && jobs.size === 0) ?? knownValue(jobs);
+}
+
+export function countJobsInMetrics(metrics: string): RunningJobs {
+  const found = new Map<string, number>();
+  for (const line of metrics.split('\n')) {
+    for (const [kind, sample] of JOB_METRICS) {
+      const count = Number(sample.exec(line)?.[1] ?? 0);
+      if (count > 0) found.set(kind, (found.get(kind) ?? 0) + count);
+    }
+  }
+  return found;
+}
+
+/**
+ * Maps the types of BE tasks (TTaskType) to the job that they belong to. A restore also begins with MAKE_SNAPSHOT, and
+ * counts as a backup during that phase.
+ */
+const JOB_KIND_BY_TASK: Readonly<Record<string, string>> = {
+  MAKE_SNAPSHOT: 'backup',
+  UPLOAD: 'backup',
+  DOWNLOAD: 'restore',
+  MOVE: 'restore',
+};
+
+/**
+ * Counts the backups and restores that run now. The leader's metrics are wrong for that: a failed job counts there
+ * until that FE restarts, and a job that began under another leader may not count at all.
+ * @param sql a connection to the leader, because each FE answers SHOW RESTORE only with its own work
+ */
+export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyMap<string, number>> {
+  const backups = await lastJobs(sql, 'SHOW BACKUP');
+  const restores = await lastJobs(sql, 'SHOW RESTORE');
+  const running = new Map([
+    ['backup', backups?.filter(isJobRunning).length ?? 0],
+    ['restore', restores?.filter(isJobRunning).length ?? 0],
+  ]);
+  // Fall back to the BEs' task counts if a list could not be read. A user without REPOSITORY on SYSTEM or EXPORT on a
+  // table also sees tasks, but no jobs.
+  if (backups === null || restores === null || (backups.length === 0 && running.get('restore') === 0)) {
+    const tasks = await sql.query("SHOW PROC '/tasks'");
+    for (const { TaskType: type = '', TotalNum: count } of tasks) {
+      const kind = JOB_KIND_BY_TASK[type];
+      if (kind !== undefined && Number(count) > 0) running.set(kind, running.get(kind) || 1);
+    }
+  }
+  return new Map([...running].filter(([, count]) => count > 0));
+}
+
+/** Whether a row of SHOW BACKUP or SHOW RESTORE describes a job that has not ended. */
+export const isJobRunning = (job: SqlRow): boolean => job['State'] !== 'FINISHED' && job['State'] !== 'CANCELLED';
+
+/** Returns the last job of each database; null if the statement fails. */
+async function lastJobs(sql: SqlConnection, statement: string): Promise<readonly SqlRow[] | null> {
+  try {
+    return await sql.query(statement);
+  } catch (error) {
+    if (error instanceof SqlFailure) return null;
+    throw error;
+  }
+}
+
+/** Lets the caller of a long operation receive its progress messages (`onProgress`) and cancel it (`signal`). */
+export interface ProgressAndAbortOptions {
+  readonly onProgress?: ((progress: string) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Timing {
+  readonly limitMs: number;
+  /** The minimum wait. It lets a query that an FE has just planned reach its BEs, which finish it before they exit. */
+  readonly minimumWaitMs: number;
+  readonly pollMs: number;
+}
+
+/**
+ * Waits for the loads that were already running when a BE was taken out of service or came back. A BE that shuts down
+ * waits only for the loads that it coordinates, not for the others that write to it.
+ */
+export class RunningLoadsWaiter {
+  readonly #timing: Timing;
+  /** Transactions that were still open when an earlier wait timed out, by id. Waits for other BEs ignore them. */
+  readonly #overdue = new Map<string, OpenTransaction>();
+
+  constructor(timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, minimumWaitMs: 1000, pollMs: 250 }) {
+    this.#timing = timing;
+  }
+
+  /** The loads that still ran when their wait was over, as they were then. */
+  get overdue(): readonly OpenTransaction[] {
+    return [...this.#overdue.values()];
+  }
+
+  /**
+   * Waits until the loads that are open now have ended, or the time limit has passed.
+   * @param read reads the open loads; it returns null if the leader does not answer
+   */
+  async wait(
+    read: (databases: readonly Database[] | null) => Promise<readonly OpenTransaction[] | null>,
+    { onProgress, signal }: ProgressAndAbortOptions = {},
+  ): Promise<void> {
+    const { limitMs, minimumWaitMs, pollMs } = this.#timing;
+    const began = performance.now();
+    const isOver = () => performance.now() - began >= limitMs || signal?.aborted === true;
+    let first = await read(null);
+    while (first === null && !isOver()) first = await sleep(pollMs).then(() => read(null));
+    let left = (first ?? []).filter(({ id }) => !this.#overdue.has(id));
+    while (left.length > 0 && !isOver()) {
+      await sleep(pollMs);
+      const before = new Set(left.map(({ id }) => id));
+      left = ((await read(databasesOf(left))) ?? left).filter(({ id }) => before.has(id));
+      const [oldest] = left;
+      if (oldest !== undefined && performance.now() - began >= minimumWaitMs)
+        onProgress?.(`${plural(left.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name}`);
+    }
+    if (signal?.aborted === true) return;
+    for (const one of left) this.#overdue.set(one.id, one);
+    await sleep(Math.max(0, began + minimumWaitMs - performance.now()));
+  }
+}

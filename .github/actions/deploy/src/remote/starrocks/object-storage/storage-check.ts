@@ -1,0 +1,220 @@
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
+import { DeployError } from '../../../base/error.ts';
+import type { MachineRoute } from '../cluster-state.ts';
+import { continuationOf, listingQuery } from './bucket-listing.ts';
+import {
+  BucketCredentialsProvider,
+  bucketUrls,
+  iamRoleOf,
+  objectUrlPath,
+  parseS3Location,
+  SHORT_RETRY_PAUSES_MS,
+  type StorageOptions,
+  type StorageRequest,
+  type StorageService,
+  withStorageService,
+} from './object-storage.ts';
+import {
+  isTransientResponse,
+  type StorageAnswer,
+  storageErrorCode,
+  storageErrorText,
+  storageRefusalHint,
+  unescapeXml,
+} from './storage-errors.ts';
+import type { VolumeSettings } from './storage-volume.ts';
+
+/**
+ * Makes the leader upload a small object into the empty folder `location`, and returns the object's name there.
+ * @param isByPath the bucket answers at a path-style address
+ */
+export type FrontendUpload = (location: string, isByPath: boolean) => Promise<string>;
+
+/**
+ * Checks from one of the cluster's machines that the configured object storage is usable, because StarRocks itself
+ * accepts a location that does not exist. With S3 keys, it writes, reads and deletes a small object. Without them, it
+ * only checks that the service is reachable and, for S3, that the bucket exists.
+ * @param upload is tried if the bucket refuses uploads without a checksum. By default an FE sends none, and it ignores
+ * the refusal (HdfsUtil.HdfsWriter.close), so a backup would fail only after its whole copy, and name no cause.
+ * @returns whether an object was written at a path-style address
+ * @throws DeployError E_STORAGE, or what `upload` throws
+ */
+export async function checkStorage(
+  ask: MachineRoute,
+  settings: VolumeSettings,
+  options: StorageOptions,
+  upload?: FrontendUpload,
+): Promise<{ readonly isByPath: boolean }> {
+  const { location } = settings;
+  const use = <T>(work: (service: StorageService) => Promise<T>) => withStorageService(ask, settings, options, work);
+  if (!location.startsWith('s3://')) return use(service => service.open()).then(() => ({ isByPath: false }));
+  const name = probeName();
+  const probe = await use(service => checkBucket(service, settings, options.key, name));
+  if (probe === null) return { isByPath: false };
+  const { url, keys, isPathStyle, demandsChecksums } = probe;
+  // Without keys, a service that refuses path-style addresses answers like one that wants a login.
+  const passed = { isByPath: isPathStyle && keys !== null };
+  if (upload === undefined || !demandsChecksums) return passed;
+  const uploaded = new URL(`${url}${objectUrlPath(await upload(location.replace(/\/*$/, `/${name}`), isPathStyle))}`);
+  const refusal = await use(service => firstRefusal(service, ['GET', 'DELETE'], { url: uploaded, keys }));
+  if (refusal === null) return passed;
+  if (refusal.status !== 404) throw refusedError(location, refusal, options.key);
+  throw new DeployError({
+    code: 'E_STORAGE',
+    message: `The FEs cannot write to ${location}: it demands a checksum with each upload, as AWS does for Object Lock, and they send none.`,
+    hint: 'Set `fs.s3a.create.checksum.algorithm` to CRC32 in a `core-site.xml` under `fe_files`, and deploy. .github/actions/deploy/docs/backup-bucket.md shows how. StarRocks 3.5.12 and older ignore that property: upgrade first.',
+  });
+}
+
+/** An object, and how to ask for it. */
+type Target = Pick<StorageRequest, 'url' | 'keys' | 'withoutChecksum'>;
+
+interface Refusal extends StorageAnswer {
+  readonly method: string;
+}
+
+/** The object at which the bucket has passed the check. */
+interface PassedStorageCheck extends Target {
+  readonly isPathStyle: boolean;
+  readonly demandsChecksums: boolean;
+}
+
+/** Tries the object `name` at each address that the bucket may have. @throws DeployError E_STORAGE if none works */
+async function checkBucket(
+  service: StorageService,
+  settings: VolumeSettings,
+  key: BucketKey,
+  name: string,
+): Promise<PassedStorageCheck> {
+  const { bucket, folder } = parseS3Location(settings.location);
+  // Do not assume the IAM role of a storage volume: it is meant for the machines, and this run's keys may not be
+  // allowed to.
+  const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
+  const keys = isOfMachines ? null : await new BucketCredentialsProvider(settings).keys(service);
+  const [byPath] = bucketUrls(service.endpoint, bucket);
+  const attempt = async (address: string): Promise<Refusal | PassedStorageCheck> => {
+    const url = new URL(`${address}${objectUrlPath(folder === '' ? name : `${folder}/${name}`)}`);
+    const passed = { url, keys, isPathStyle: address === byPath, demandsChecksums: false };
+    if (keys === null) return (await missingBucket(service, address)) ?? passed;
+    const refusal = await firstRefusal(service, ROUND_TRIP, { url, keys, withoutChecksum: true });
+    if (refusal === null || !/Content-MD5|checksum/i.test(storageErrorText(refusal))) return refusal ?? passed;
+    return (await firstRefusal(service, ROUND_TRIP, { url, keys })) ?? { ...passed, demandsChecksums: true };
+  };
+  return atEitherAddress(service, settings, key, attempt);
+}
+
+/** Tries the bucket by path, and then by host name. @throws DeployError E_STORAGE if both are refused */
+async function atEitherAddress<T extends object>(
+  service: StorageService,
+  settings: VolumeSettings,
+  key: BucketKey,
+  attempt: (address: string) => Promise<Refusal | T>,
+): Promise<T> {
+  const [byPath = '', byName] = bucketUrls(service.endpoint, parseS3Location(settings.location).bucket);
+  const first = await attempt(byPath);
+  if (!isRefusal(first)) return first;
+  const second = byName === undefined ? first : await attempt(byName).catch(() => first);
+  if (!isRefusal(second)) return second;
+  const telling = /Domain|Redirect|PathStyle/.test(storageErrorText(first)) ? second : first;
+  throw refusedError(settings.location, telling, key);
+}
+
+const isRefusal = (result: object): result is Refusal => 'status' in result;
+
+/**
+ * Streams the names of the objects in an S3 location, in the order of their bytes. Each page has the whole time limit.
+ * @throws DeployError E_STORAGE
+ */
+export async function* objectsInStorage(
+  ask: MachineRoute,
+  settings: VolumeSettings,
+  options: StorageOptions,
+  pageSize = 1000,
+): AsyncGenerator<string, void> {
+  const { folder } = parseS3Location(settings.location);
+  const asked = { prefix: folder === '' ? '' : `${folder}/`, 'max-keys': String(pageSize) };
+  const readPage = (token?: string) =>
+    withStorageService(ask, settings, options, async service => {
+      const keys = await new BucketCredentialsProvider(settings).keys(service);
+      return atEitherAddress<{ body: string; token?: string }>(service, settings, options.key, async address => {
+        const answer = await sendPatiently(service, {
+          method: 'GET',
+          url: new URL(`${address}${listingQuery(asked, token)}`),
+          keys,
+        });
+        const continuation = continuationOf(answer);
+        return continuation === null ? { ...answer, method: 'GET' } : { ...continuation, body: answer.body };
+      });
+    });
+
+  for (let page = await readPage(); page !== null; page = page.token === undefined ? null : await readPage(page.token))
+    for (const [, name = ''] of page.body.matchAll(/<Key>([^<]+)</g)) yield unescapeXml(name);
+}
+
+async function sendPatiently(service: StorageService, request: StorageRequest): Promise<StorageAnswer> {
+  let answer = await service.send(request);
+  for (const ms of SHORT_RETRY_PAUSES_MS)
+    if (isTransientResponse(answer)) answer = await sleep(ms).then(() => service.send(request));
+  return answer;
+}
+
+/** Whether an object that is written at one endpoint appears at the other. @throws DeployError E_STORAGE */
+export async function isSameStorage(
+  ask: MachineRoute,
+  written: VolumeSettings,
+  read: VolumeSettings,
+  options: StorageOptions,
+): Promise<boolean> {
+  const name = probeName();
+  const send = (method: string, target: Target) =>
+    withStorageService(ask, written, options, service => firstRefusal(service, [method], target));
+  const probe = await withStorageService(ask, written, options, service =>
+    checkBucket(service, written, options.key, `${name}/test`),
+  );
+  if (probe === null) return false;
+
+  try {
+    await send('PUT', probe);
+    const location = read.location.replace(/\/*$/, `/${name}`);
+    return (await objectsInStorage(ask, { ...read, location }, options).next()).done !== true;
+  } finally {
+    await send('DELETE', probe);
+  }
+}
+
+const probeName = (): string => `.starrocks-ha-${randomBytes(6).toString('hex')}`;
+
+const ROUND_TRIP = ['PUT', 'GET', 'DELETE'];
+
+/** Sends one request after another for the object. Returns the first that is refused; null if all succeed. */
+async function firstRefusal(
+  service: StorageService,
+  methods: readonly string[],
+  target: Target,
+): Promise<Refusal | null> {
+  for (const method of methods) {
+    const answer = await sendPatiently(service, { ...target, method, body: method === 'PUT' ? 'starrocks-ha\n' : '' });
+    if (answer.status >= 300) return { ...answer, method };
+  }
+  return null;
+}
+
+/** Without keys no object can be written, but the service still says if the bucket does not exist. */
+async function missingBucket(service: StorageService, address: string): Promise<Refusal | null> {
+  const answer = await sendPatiently(service, { method: 'HEAD', url: new URL(`${address}/`), keys: null });
+  if (answer.status >= 502) return { ...answer, method: 'HEAD' };
+  // The answer to HEAD has no body to hold the code.
+  return answer.status === 404 ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' } : null;
+}
+
+const refusedError = (location: string, refusal: Refusal, key: BucketKey): DeployError =>
+  new DeployError({
+    code: 'E_STORAGE',
+    message:
+      storageErrorCode(refusal) === 'NoSuchBucket'
+        ? `The bucket ${parseS3Location(location).bucket} does not exist.`
+        : `The cluster cannot keep data in ${location}: the object storage answers ${refusal.status} (${refusal.method}: ${storageErrorText(refusal)}).`,
+    hint: storageRefusalHint(refusal, key),
+  });

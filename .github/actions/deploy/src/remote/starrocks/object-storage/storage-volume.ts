@@ -1,0 +1,178 @@
+import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
+import {
+  endpointPropertyOf,
+  resolveS3Endpoint,
+  volumeEndpointOf,
+  withPathStyle,
+} from '#compiler/contract/s3-endpoint.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import type { StorageVolume } from '../../../planner/world/nodes/status-rows.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { propertyList, sqlLiteral } from '../session/quoting.ts';
+import { SqlFailure } from '../session/sql-failure.ts';
+import { describeVolumeStatement, parseStorageVolume } from '../survey-statements.ts';
+import { commentAfterChange, compareWithComment, type VolumeValues } from './volume-comment.ts';
+
+/** The location of a bucket, with its properties and credentials. */
+export interface VolumeSettings extends VolumeValues, Pick<BucketSettings, 'location'> {
+  /** The storage test of this run has written at a path-style address. It is no part of what a volume is compared with. */
+  readonly isByPath?: boolean;
+}
+
+/**
+ * Returns a bucket's settings from cluster.yaml with its secrets filled in.
+ * @param values the values of environment variables, by name
+ */
+export function volumeSettings(shared: BucketSettings, values: Readonly<Record<string, string>>): VolumeSettings {
+  const { location, properties, secrets } = shared;
+  const found = Object.entries(secrets).flatMap(([name, variable]) => {
+    const value = values[variable];
+    return value === undefined ? [] : [[name, value] as const];
+  });
+  const whole = found.length === Object.keys(secrets).length;
+  return { location, properties, variables: secrets, secrets: whole ? Object.fromEntries(found) : null };
+}
+
+/** Returns the settings with the endpoint that the cluster uses now. */
+export function atEndpointOf({ endpoint = '' }: StorageVolume, settings: VolumeSettings): VolumeSettings {
+  const name = endpointPropertyOf(settings.location);
+  const secrets =
+    settings.secrets && Object.fromEntries(Object.entries(settings.secrets).filter(([key]) => key !== name));
+  return { ...settings, secrets, properties: { ...settings.properties, [name]: endpoint } };
+}
+
+/** The name of a volume that this tool creates. */
+const VOLUME_NAME = 'default_volume';
+
+const VOLUME_TYPES: Readonly<Record<string, string>> = { s3: 'S3', azblob: 'AZBLOB', adls2: 'ADLS2', gs: 'GS' };
+
+/** A volume, with the properties that StarRocks shows. */
+interface VolumeShown extends StorageVolume {
+  readonly comment: string;
+  readonly shownProperties: Readonly<Record<string, string>>;
+}
+
+/**
+ * Returns the default volume. While there is none, returns the one that this tool has created, or else one at the
+ * wanted location. null: there is no such volume.
+ */
+export async function readStorageVolume(
+  sql: Pick<SqlConnection, 'query'>,
+  settings: VolumeSettings,
+): Promise<StorageVolume | null> {
+  const found = await findVolume(sql, settings);
+  if (found === null) return null;
+  const { shownProperties: _properties, comment: _comment, ...volume } = found;
+  return volume;
+}
+
+const volumeNames = async (sql: Pick<SqlConnection, 'query'>): Promise<string[]> =>
+  (await sql.query('SHOW STORAGE VOLUMES')).flatMap(row => Object.values(row).slice(0, 1));
+
+/** Returns the location of the storage volume with this name; null if there is none. */
+export async function volumeLocation(sql: Pick<SqlConnection, 'query'>, name: string): Promise<string | null> {
+  if (!(await volumeNames(sql)).includes(name)) return null;
+  const [row = {}] = await sql.query(describeVolumeStatement(name));
+  return parseStorageVolume(row).location;
+}
+
+async function findVolume(sql: Pick<SqlConnection, 'query'>, settings: VolumeSettings): Promise<VolumeShown | null> {
+  const volumes: VolumeShown[] = [];
+  for (const name of await volumeNames(sql)) {
+    const [row = {}] = await sql.query(describeVolumeStatement(name));
+    const { IsDefault: isDefault, Comment: comment = '' } = row;
+    const { location, properties: shown } = parseStorageVolume(row);
+    const endpoint = volumeEndpointOf({ location, properties: shown });
+    const compared = compareWithComment(comment, settings);
+    const current = compared.is_up_to_date && !ignoresKeys(shown, settings);
+    const volume = {
+      ...compared,
+      ...(endpoint !== '' && { endpoint }),
+      comment,
+      name,
+      location,
+      is_default: isDefault === 'true',
+      is_up_to_date: current,
+      shownProperties: shown,
+    };
+    if (volume.is_default) return volume;
+    volumes.push(volume);
+  }
+  return (
+    volumes.find(({ name }) => name === VOLUME_NAME) ??
+    volumes.find(({ location }) => location === settings.location) ??
+    null
+  );
+}
+
+/** Matches the storage volume properties that ALTER must not name: StarRocks refuses them even with the same value. */
+const IMMUTABLE_PROPERTY = /_partitioned_prefix$/;
+
+/**
+ * The S3 properties that make StarRocks use a machine's own AWS credentials, each set to off. If one is on, it
+ * overrides the access keys (AwsCloudCredential.java).
+ */
+export const S3_INSTANCE_CREDENTIALS_OFF = {
+  'aws.s3.use_instance_profile': 'false',
+  'aws.s3.use_aws_sdk_default_behavior': 'false',
+};
+
+/**
+ * Matches the storage volume properties that are never reset to an empty value. Hadoop treats an empty value as a real
+ * one, and without path-style access StarRocks finds no bucket at an IP address.
+ */
+const NEVER_CLEARED = /^(?:dfs|fs|hadoop|io|ipc)\.|\.enable_path_style_access$/;
+
+/**
+ * Returns an empty or `false` value for each property that a storage volume has now. This is the only way to clear
+ * them, because no statement removes a property.
+ */
+const clearedProperties = (shown: VolumeShown['shownProperties']): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries(shown)
+      .filter(([key, value]) => value !== '' && value !== 'false' && !NEVER_CLEARED.test(key))
+      .map(([key, value]) => [key, value === 'true' ? 'false' : '']),
+  );
+
+/**
+ * Whether the volume still uses the instance profile although cluster.yaml gives access keys. StarRocks shows keys only
+ * while it uses them. Up to version 0.2.0, this tool set keys but left the profile on, which overrides them.
+ */
+const ignoresKeys = (shown: VolumeShown['shownProperties'], { properties, secrets }: VolumeSettings): boolean =>
+  'aws.s3.use_instance_profile' in shown &&
+  !('aws.s3.access_key' in shown) &&
+  'aws.s3.access_key' in (secrets ?? {}) &&
+  !Object.entries(properties).some(([key, value]) => key.startsWith('aws.s3.use_') && value !== 'false');
+
+/**
+ * Creates the volume, or gives it other properties, and makes it the default.
+ * @throws SqlFailure without the secrets, which StarRocks may quote in an error
+ */
+export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
+  const { location, properties, secrets } = settings;
+  const there = await findVolume(sql, settings);
+  const comment = sqlLiteral(commentAfterChange(there?.comment ?? '', settings));
+  const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
+  const name = sqlName(there?.name ?? VOLUME_NAME);
+  const off = { ...clearedProperties(there?.shownProperties ?? {}), ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF) };
+  // From 4.1.2 on, the FE writes a test file at these statements, and by default asks BUCKET.HOST for it.
+  const addressed = resolveS3Endpoint(settings.isByPath ? withPathStyle(properties) : properties, 'shared_data');
+  const all = { enabled: 'true', ...off, ...addressed, ...secrets };
+  const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
+  const statements = [
+    ...(there === null
+      ? [
+          `CREATE STORAGE VOLUME ${name} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`,
+        ]
+      : there.is_up_to_date || there.keys_of_run === 'outdated'
+        ? []
+        : [`ALTER STORAGE VOLUME ${name} COMMENT = ${comment}, SET (${propertyList(changeable)})`]),
+    ...(there?.is_default ? [] : [`SET ${name} AS DEFAULT STORAGE VOLUME`]),
+  ];
+  try {
+    for (const statement of statements) await sql.query(statement);
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    throw error.without(Object.values(secrets ?? {}));
+  }
+}

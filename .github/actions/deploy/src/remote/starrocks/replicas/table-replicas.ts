@@ -1,0 +1,79 @@
+import { groupBy } from '../../../base/group-by.ts';
+import {
+  type ColocationGroup,
+  qualifiedTableName,
+  type TableReplication,
+} from '../../../planner/world/replicas/replica-map.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
+import {
+  isTableOfUser,
+  type LeaderConnections,
+  listDataTables,
+  queryEachTable,
+  type SweepPace,
+} from '../tablets/each-table.ts';
+import { listColocationGroups } from './colocation-groups.ts';
+import { type ListedDataTable, showPartitionsStatement, wantedReplicaCounts } from './replicas.ts';
+
+/**
+ * Reads how many replicas the partitions of users' tables should have, with one statement for each table. Needs no BE
+ * and no right on a table. Leaves out StarRocks' own tables, whose replica count it adapts by itself.
+ *
+ * A table's definition is no source for this. If it names no `replication_num`, StarRocks shows the FE's current
+ * default there, while each partition keeps the count with which it was created.
+ */
+export async function readTableReplication(
+  leader: LeaderConnections,
+  tables: readonly ListedDataTable[],
+  pace?: SweepPace,
+): Promise<TableReplication[]> {
+  const groups = await readColocationGroups(leader.sql);
+  const read = async (sql: SqlConnection, of: ListedDataTable): Promise<TableReplication[]> => {
+    const rows = await sql.query(showPartitionsStatement(of)).catch(emptyRowsOnNotFoundError);
+    const counts = wantedReplicaCounts(rows);
+    if (counts.length === 0) return [];
+    return [
+      {
+        database: of.database,
+        table: of.table,
+        fewest_replicas: Math.min(...counts),
+        most_replicas: Math.max(...counts),
+        kind: of.isMaterializedView ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
+        colocation_group: groups.get(of.procPath.replace(/.*\//, '')) ?? null,
+      },
+    ];
+  };
+  const found = await queryEachTable(leader, tables.filter(isTableOfUser), read, pace);
+  return found.flat().sort(byName);
+}
+
+/** A person waits for this sweep. The leader still works on one statement at a time, so writers get their turn. */
+const FOR_A_REPORT: SweepPace = { statementsAtOnce: 1, tablesPerBatch: 16 };
+
+/** Reads the same of all tables, for a command that only reports. */
+export const surveyTableReplication = async (leader: LeaderConnections): Promise<TableReplication[]> =>
+  readTableReplication(leader, await listDataTables(leader.sql), FOR_A_REPORT);
+
+const byName = (a: TableReplication, b: TableReplication): number =>
+  qualifiedTableName(a) < qualifiedTableName(b) ? -1 : 1;
+
+/** Returns the group of each colocated table, by TableId. */
+async function readColocationGroups(sql: SqlConnection): Promise<Map<string, ColocationGroup>> {
+  const partsByName = groupBy(await listColocationGroups(sql), ({ name }) => name);
+  return new Map(
+    [...partsByName].flatMap(([name, parts]) => {
+      const ids = parts.flatMap(({ tableIds }) => tableIds);
+      return ids.map(id => [id, { name, table_count: ids.length }] as const);
+    }),
+  );
+}
+
+/** Returns the most common error of the tablets that wait for the tablet scheduler; null if there is none. */
+export async function readTabletCloneError(sql: SqlConnection): Promise<string | null> {
+  const rows = await sql.query("SHOW PROC '/cluster_balance/pending_tablets'");
+  const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');
+  // Group the messages without their numbers, because the same error names different ids each time.
+  const kinds = [...groupBy(messages, message => message.replace(/\d+/g, '')).values()];
+  return kinds.toSorted((a, b) => b.length - a.length)[0]?.[0] ?? null;
+}

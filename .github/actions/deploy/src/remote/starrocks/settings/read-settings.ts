@@ -1,0 +1,109 @@
+import { DeployError } from '../../../base/error.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import {
+  type SettingsOverriddenForUpgrade,
+  UPGRADE_SETTING_NAMES,
+} from '../../../planner/world/releases/upgrade-overrides.ts';
+import type { RunningSetting } from '../../../planner/world/settings/conf-sources.ts';
+import type { SqlConnection } from '../session/client.ts';
+import { UNSUPPORTED_RELEASE_HINT } from '../session/rows.ts';
+import { formerNamesOfFeSetting, SHOW_FE_SETTINGS } from '../survey-statements.ts';
+
+/** Reads all settings of an FE. Only the FE that is asked answers, with its own values. */
+export async function readFeSettings(sql: SqlConnection): Promise<RunningSetting[]> {
+  return (await sql.query(SHOW_FE_SETTINGS)).map(row => ({
+    name: row['Key'] ?? '',
+    aliases: formerNamesOfFeSetting(row),
+    value: row['Value'] ?? '',
+    ...(row['IsMutable'] !== 'true' && { isImmutable: true }),
+  }));
+}
+
+/** A BE setting that StarRocks has renamed. A BE shows it under both names (config.h). */
+const RENAMED_BE_SETTING = {
+  name: 'object_storage_request_timeout_ms',
+  was: 'starlet_fslib_s3client_request_timeout_ms',
+};
+
+/** A setting that every release has. The query always asks for it, so that each BE that answers returns a row. */
+const SETTING_OF_EVERY_BE = 'tablet_max_versions';
+
+/**
+ * Returns the query for the BE settings that can change at runtime. A BE has hundreds, so it reads only those that
+ * differ from their defaults, and those in `names`.
+ */
+export function mutableBeSettingsStatement(names: readonly string[]): string {
+  const list = [SETTING_OF_EVERY_BE, ...names].map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
+  return `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE MUTABLE AND (VALUE <> \`DEFAULT\` OR NAME IN (${list}))`;
+}
+
+/**
+ * Reads the settings that can change while a BE runs, of all BEs at once.
+ * @param names of settings that count even if they have their defaults
+ * @returns settings by BackendId
+ */
+export async function readMutableBeSettings(
+  sql: SqlConnection,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, readonly RunningSetting[]>> {
+  const rows = await sql.query(
+    mutableBeSettingsStatement(names.map(name => (name === RENAMED_BE_SETTING.was ? RENAMED_BE_SETTING.name : name))),
+  );
+  const byId = groupBy(
+    rows.filter(row => row['NAME'] !== RENAMED_BE_SETTING.was),
+    row => row['BE_ID'] ?? '',
+  );
+  return new Map(
+    [...byId].map(([id, own]) => [
+      id,
+      own.map(({ NAME: name = '', VALUE: value = '', DEFAULT: byDefault = '' }) => ({
+        name,
+        aliases: name === RENAMED_BE_SETTING.name ? [RENAMED_BE_SETTING.was] : [],
+        value,
+        defaultValue: byDefault,
+      })),
+    ]),
+  );
+}
+
+/** Reads these settings of all BEs that run, and returns each value with its name. */
+export async function readBeSettings(
+  sql: SqlConnection,
+  names: readonly string[],
+): Promise<readonly (readonly [name: string, value: string])[]> {
+  const list = names.map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
+  const rows = await sql.query(`SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN (${list})`);
+  return rows.map(row => [row['NAME'] ?? '', row['VALUE'] ?? '']);
+}
+
+/**
+ * Reads the settings that an upgrade changes temporarily, such as tablet balancing. Each FE has its own values.
+ * @throws DeployError E_SQL_COLUMNS if a value is missing
+ */
+export async function readUpgradeSettings(sql: SqlConnection): Promise<SettingsOverriddenForUpgrade> {
+  const values = await readFeSettingsLike(sql, 'tablet_sched%', 'metadata_ignore_unknown_operation_type');
+  const found = UPGRADE_SETTING_NAMES.map(key => {
+    const value = values.get(key);
+    if (value === undefined) {
+      throw new DeployError({
+        code: 'E_SQL_COLUMNS',
+        message: `ADMIN SHOW FRONTEND CONFIG does not know ${key}.`,
+        hint: UNSUPPORTED_RELEASE_HINT,
+      });
+    }
+    return [key, value] as const;
+  });
+  return Object.fromEntries(found) as SettingsOverriddenForUpgrade;
+}
+
+/** Returns the FE settings whose names match one of these patterns, which are constants of this program. */
+export async function readFeSettingsLike(
+  sql: SqlConnection,
+  ...patterns: readonly string[]
+): Promise<Map<string, string>> {
+  const values = new Map<string, string>();
+  for (const pattern of patterns)
+    for (const { Key: key, Value: value } of await sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE '${pattern}'`))
+      if (key !== undefined && value !== undefined) values.set(key, value);
+  return values;
+}

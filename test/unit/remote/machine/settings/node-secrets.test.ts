@@ -1,0 +1,73 @@
+import { beforeEach, expect, it } from 'vitest';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { NodeSecrets, readSecretsFiles, type SecretsFile } from '#deploy/remote/machine/settings/node-secrets.ts';
+import { cluster } from '../../../planner/plan/worlds.ts';
+
+const [A, B, C] = ['10.0.0.1/starrocks-fe', '10.0.0.2/starrocks-fe', '10.0.0.3/starrocks-fe'] as const;
+const hostsWith = (variable: string) =>
+  cluster([{}, {}, {}]).hosts.map(host => ({ ...host, fe: host.fe && { ...host.fe, secrets: { PWD: variable } } }));
+
+let files: Map<string, SecretsFile>;
+const values = () => [...files.values()].map(file => file.get('PWD'));
+
+function start(nodes: string[], value: string | null, { variable = 'LDAP', reverts = false } = {}) {
+  const given = value === null ? {} : { [variable]: value };
+  const secrets = new NodeSecrets(hostsWith(variable), given, reverts ? 'revert' : 'keep newer');
+  secrets.addFiles(files);
+  for (const node of nodes) files.set(node, secrets.fileFor(node));
+  return secrets.changesAtStartOf(new Set(nodes));
+}
+
+const NOTHING = { changed: [], outdated: [], unknown: [] };
+
+beforeEach(() => {
+  files = new Map();
+  start([A, B], 'first');
+  start([A, B], 'second');
+});
+
+it('a new value is named, and no file keeps an earlier one', () => {
+  expect(start([A, B], 'third')).toEqual({ ...NOTHING, changed: ['LDAP'] });
+  expect(start([A, B], 'third')).toEqual(NOTHING);
+  expect([...files.values()].flatMap(file => [...file]).join()).not.toMatch(/first|second/);
+});
+
+it('a replaced value does not come back, also after a further change', () => {
+  start([A, B], 'third');
+  for (const old of ['first', 'second']) expect(start([A, B], old)).toEqual({ ...NOTHING, outdated: ['LDAP'] });
+  expect(values()).toEqual(['third', 'third']);
+});
+
+it('a new node gets the newer value, and still knows the replaced one when the others have left', () => {
+  start([C], 'first');
+  for (const node of [A, B]) files.delete(node);
+  expect([start([C], 'first').outdated, values()]).toEqual([['LDAP'], ['second']]);
+});
+
+it('a change that was cut off is not undone, and can be finished', () => {
+  start([A], 'third');
+  start([A, B], 'second');
+  expect(values()).toEqual(['third', 'second']);
+  start([A, B], 'third');
+  expect(values()).toEqual(['third', 'third']);
+});
+
+it('after a person has gone back on purpose, the other value is the outdated one', () => {
+  expect(start([A, B], 'first', { reverts: true }).changed).toEqual(['LDAP']);
+  expect(start([A, B], 'first')).toEqual(NOTHING);
+  expect([start([A, B], 'second').outdated, values()]).toEqual([['LDAP'], ['first', 'first']]);
+});
+
+it('a commit that names another variable can be reverted', () => {
+  start([A, B], 'third', { variable: 'OTHER' });
+  expect([start([A, B], 'second').changed, values()]).toEqual([['LDAP'], ['second', 'second']]);
+});
+
+it('a plan without the variable says that it cannot tell', () => {
+  expect(start([A], null)).toEqual({ ...NOTHING, unknown: ['LDAP'] });
+});
+
+it('a failed read is not taken for a node without secrets', async () => {
+  const exec = async () => ({ exitCode: 1, stdout: 'secrets starrocks-fe \nsecrets starrocks-be \n', stderr: '' });
+  await expect(readSecretsFiles({ exec }, hostsWith('LDAP')[0] as CompiledHost)).rejects.toThrow('could not read');
+});

@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest';
+import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
+import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
+import { RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
+import { recordedRows } from '../recorded-troubles.ts';
+
+const load = (id: string): OpenTransaction => ({
+  id,
+  database: { id: '10004', name: 'shop' },
+  label: `load_${id}`,
+  is_prepared: false,
+  age_seconds: 5,
+  seconds_until_timeout: 295,
+});
+
+/** Gives these answers, and then the last one again and again. */
+function leader(...answers: (string[] | null)[]) {
+  const seen = { reads: 0 };
+  const read = async (): Promise<OpenTransaction[] | null> => {
+    const ids = answers[Math.min(seen.reads++, answers.length - 1)] ?? null;
+    return ids?.map(load) ?? null;
+  };
+  return { seen, read };
+}
+
+it('the wait for running loads covers those that ran when it began, and no later ones', async () => {
+  const waits = new RunningLoadsWaiter({ limitMs: 60_000, minimumWaitMs: 0, pollMs: 0 });
+  const { seen, read } = leader(null, ['1', '2'], ['2', '3'], null, ['3', '4']);
+  await waits.wait(read);
+  expect([seen.reads, waits.overdue]).toEqual([5, []]);
+});
+
+it('the wait gives up on a load at the timeout, and does not wait for that load again', async () => {
+  const waits = new RunningLoadsWaiter({ limitMs: 50, minimumWaitMs: 0, pollMs: 1 });
+  await waits.wait(leader(['1']).read);
+  const { seen, read } = leader(['1']);
+  await waits.wait(read);
+  expect([seen.reads, waits.overdue]).toEqual([1, [load('1')]]);
+});
+
+it('the wait for running loads ends when the run is cancelled', async () => {
+  const waits = new RunningLoadsWaiter({ limitMs: 600_000, minimumWaitMs: 0, pollMs: 0 });
+  const cancel = new AbortController();
+  await waits.wait(leader(['1']).read, { onProgress: () => cancel.abort(), signal: cancel.signal });
+  expect(waits.overdue).toEqual([]);
+});
+
+it('the wait for running loads names the oldest one that is left', async () => {
+  const said: string[] = [];
+  const waits = new RunningLoadsWaiter({ limitMs: 60_000, minimumWaitMs: 0, pollMs: 0 });
+  await waits.wait(leader(['1', '2', '3'], ['2', '3'], []).read, { onProgress: text => said.push(text) });
+  expect(said).toEqual(['2 loads left, the oldest load_2 in shop']);
+});
+
+it('counts the transactions that are not committed yet, in the databases that still exist', async () => {
+  const query = async (text: string) => {
+    if (text === "SHOW PROC '/transactions'") return [{ DbId: '10004' }, { DbId: '99' }];
+    if (text === 'SHOW FRONTENDS') return recordedRows('healthy', text);
+    if (text.includes('/99/')) throw new SqlFailure('does-not-exist', 'databaseTransactionMgr[99] does not exist.');
+    return ['PREPARE', 'PREPARED', 'COMMITTED'].map((TransactionStatus, at) => ({
+      TransactionId: `${at}`,
+      Label: 'load',
+      TransactionStatus,
+    }));
+  };
+  expect(await readOpenTransactions({ query } as unknown as SqlConnection, null)).toMatchObject([
+    { id: '0', is_prepared: false },
+    { id: '1', is_prepared: true },
+  ]);
+});

@@ -1,0 +1,100 @@
+import { createServer, type Server } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
+import { checkStorage } from '#deploy/remote/starrocks/object-storage/storage-check.ts';
+import type { VolumeSettings } from '#deploy/remote/starrocks/object-storage/storage-volume.ts';
+
+let server: Server;
+let port: number;
+const requests: string[] = [];
+const reached: string[] = [];
+let authorization = '';
+
+/** An object storage without TLS. */
+beforeAll(async () => {
+  server = createServer((request, response) => {
+    requests.push(`${request.method} ${request.headers.host} ${request.url?.replace(/[0-9a-f]{12}$/, '*')}`);
+    authorization = request.headers.authorization ?? '';
+    response.end();
+  });
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve));
+  ({ port } = server.address() as AddressInfo);
+});
+afterAll(() => server.close());
+
+/** Every name leads to the server. */
+const ask = {
+  address: '10.0.0.1',
+  clock_skew_ms: 0,
+  forward: async (host: string, to: number) => {
+    reached.push(`${host}:${to}`);
+    return connect(port, '127.0.0.1');
+  },
+};
+
+async function asked(
+  properties: Readonly<Record<string, string>>,
+  location = 's3://lake/a',
+  key: BucketKey = 'shared_data',
+): Promise<string> {
+  [requests.length, reached.length] = [0, 0];
+  const secrets = location.startsWith('s3') ? { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' } : {};
+  const settings: VolumeSettings = { location, properties, secrets };
+  const outcome = await checkStorage(ask, settings, { key, timeoutMs: 2000 }).then(
+    () => 'ok',
+    error => `${error.message} ${error.problem.hint}`,
+  );
+  return `${reached[0]} ${outcome}`;
+}
+
+it.each([
+  ['minio:9000', {}, 'minio:9000'],
+  ['10.0.0.9:9000', {}, '10.0.0.9:9000'],
+  ['minio', { 'aws.s3.enable_ssl': 'false' }, 'minio:80'],
+  ['http://minio:9000/', {}, 'minio:9000'],
+  ['HTTP://minio:9000', { 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
+])('the storage check uses HTTP for the endpoint %s, as StarRocks does', async (endpoint, more, place) => {
+  expect(await asked({ 'aws.s3.endpoint': endpoint, ...more })).toBe(`${place} ok`);
+  const object = `${place.replace(/:80$/, '')} /lake/a/.starrocks-ha-*`;
+  expect(requests).toEqual([`PUT ${object}`, `GET ${object}`, `DELETE ${object}`]);
+});
+
+it.each([
+  ['AWS', {}, 's3.us-east-1.amazonaws.com:443'],
+  ['an endpoint that says so', { 'aws.s3.endpoint': 'https://minio:9000' }, 'minio:9000'],
+  ['an endpoint with `enable_ssl`', { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
+])('the storage check uses HTTPS for %s', async (_name, properties, place) => {
+  expect(await asked(properties)).toMatch(new RegExp(`^${place} 10.0.0.1 cannot reach the object storage at https://`));
+  expect(requests).toEqual([]);
+});
+
+it('the backup storage check sends nothing to a server without TLS, and names the setting that allows HTTP', async () => {
+  const said = await asked({ 'aws.s3.endpoint': 'minio:9000' }, 's3://lake/a', 'backup');
+  expect(requests).toEqual([]);
+  expect(said).toMatch(/does not speak TLS.* write `aws.s3.endpoint: http:\/\/minio:9000` under `backup.properties`/);
+});
+
+it('the storage check signs its requests for the region in an AWS endpoint', async () => {
+  await asked({ 'aws.s3.endpoint': 'http://s3.dualstack.eu-west-3.amazonaws.com' });
+  expect(authorization).toMatch(/Credential=id\/\d{8}\/eu-west-3\/s3\//);
+});
+
+it.each([
+  ['azblob://lake/a', { 'azure.blob.endpoint': 'acme.blob.core.windows.net' }, 'acme.blob.core.windows.net:443'],
+  ['gs://lake/a', {}, 'storage.googleapis.com:443'],
+  ['hdfs://name-1:8020/a', {}, 'name-1:8020'],
+])('the storage check connects to the right host and port for %s', async (location, properties, place) => {
+  expect(await asked(properties, location)).toBe(`${place} ok`);
+});
+
+it('the storage check vouches for the path style only if it has written an object there', async () => {
+  const found = (secrets: Readonly<Record<string, string>>) =>
+    checkStorage(
+      ask,
+      { location: 's3://lake/a', properties: { 'aws.s3.endpoint': 'minio:9000' }, secrets },
+      { key: 'shared_data', timeoutMs: 2000 },
+    );
+  expect(await found({ 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' })).toEqual({ isByPath: true });
+  expect(await found({})).toEqual({ isByPath: false });
+});
