@@ -42,7 +42,6 @@ type AsWritten<N> = N extends { readonly additionalProperties: { readonly type: 
       ? AsWritten<I>[]
       : TypeInferredFromSchemaExamples<N>;
 
-export type DefaultsYamlInput = AsWritten<typeof schemaDefinitions.defaults>;
 /** An entry of `hosts` that is written as a mapping rather than as a bare address. */
 export type HostYamlInput = Exclude<AsWritten<typeof schemaDefinitions.host>, string> & { address: string };
 export type BePortsYamlInput = AsWritten<typeof schemaDefinitions.ports>;
