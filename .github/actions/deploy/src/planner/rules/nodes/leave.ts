@@ -244,7 +244,8 @@ export const drainBackendsRule = (view: ClusterView): PlannerDecision | null =>
   drainBackends(view, view.leavingBackends);
 
 function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
-  const due = nodes.filter(node => isChosenMember(node) && node.row?.system_decommissioned === false);
+  const hasTabletsToMove = (node: BeNode) => !isComputeNode(node) && node.row?.system_decommissioned === false;
+  const due = nodes.filter(node => isChosenMember(node) && hasTabletsToMove(node));
   if (due.length === 0) return null;
 
   const replicaProblems = due.flatMap(node => tableReplicasProblem(view, node) ?? []);
