@@ -23,7 +23,7 @@ it('the session script has a function for each operation on a machine', () => {
   const functions = [...SESSION_SCRIPT_WITH_ALL_OPERATIONS.matchAll(/^do_(\w+)\(\)/gm)].map(([, name]) => name);
   // remote/starrocks/object-storage/storage-check.ts carries this one out.
   const kinds = Object.keys(machineOperations).filter(kind => kind !== 'tryVolume');
-  expect(functions.sort()).toEqual([...kinds, 'logs', 'record', 'writeBackups', 'writeRestores'].sort());
+  expect(functions.sort()).toEqual([...kinds, 'logs', 'markDeploy', 'record', 'writeBackups', 'writeRestores'].sort());
 });
 
 describe.skipIf(!installed)('the scripts of hosts and containers (by shellcheck)', () => {
