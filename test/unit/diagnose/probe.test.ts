@@ -130,13 +130,13 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     ]);
   });
 
-  it('returns only the last 200 kB of a huge log', async () => {
+  it('returns only the last 200 kB of a huge log, without the line that has lost its start', async () => {
     const m = machine(shell);
     const path = join(m.root, 'fe.log');
-    writeFileSync(path, `${'x'.repeat(3_000_000)}\nthe last line\n`);
+    const line = `${'x'.repeat(29_999)}\n`;
+    writeFileSync(path, `${line.repeat(99)}the last line\n`);
     const [log] = (await ask(m, [{ kind: 'file', logName: 'a/fe.log', path, lineCount: 100 }])).logs;
-    expect(log?.text.length).toBe(200_000);
-    expect(log?.text.endsWith('x\nthe last line\n')).toBe(true);
+    expect(log?.text).toBe(`…\n${line.repeat(6)}the last line\n`);
   });
 
   it('never waits for a log that is a pipe', async () => {
