@@ -167,6 +167,8 @@ describe('a cluster on object storage', () => {
     s3.write('starrocks/db1/rows.dat', 'rows');
     expect((await cluster.deploy()).headline).toContain(`endpoint ${old.endpoint} → ${s3.endpoint}`);
     await old.stop();
+    // The servers of one process share their keys, so the old one has revoked those of the new one.
+    s3.addKeys(s3.keys);
   });
 
   it('restarts its compute nodes one after the other', async () => {
