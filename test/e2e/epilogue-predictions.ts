@@ -3,7 +3,7 @@ export interface MachineLine {
   readonly machine: string;
   /** The column FE. */
   readonly role: string;
-  /** Whether the column BE has an entry. */
+  /** Whether the column BE, or CN on object storage, has an entry. */
   readonly hasBackend: boolean;
   /** The column IF IT FAILS. */
   readonly prediction: string;
@@ -24,7 +24,7 @@ export function predictionsOn(screen: string): MachineLine[] {
 /** A cell may go on in the next lines. */
 function machineLines(screen: string): MachineLine[] {
   const [header = '', ...rows] = /^MACHINE .* IF IT FAILS(\n.+)+/m.exec(screen)?.[0].split('\n') ?? [];
-  const [role, next, prediction] = [' FE ', ' BE ', ' IF IT FAILS'].map(title => header.indexOf(title) + 1);
+  const [role, next, prediction] = [/ FE /, / (BE|CN) /, / IF IT FAILS/].map(title => header.search(title) + 1);
   return rows
     .join('\n')
     .split(/\n(?=\S)/)
