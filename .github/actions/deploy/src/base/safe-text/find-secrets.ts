@@ -17,8 +17,8 @@ const SUSPECT = new RegExp(`${PART_OF_SECRET_NAME.source}|ident|authorization|A[
 const SPACE = String.raw`(?:\s|\\{1,4}[nrt])`;
 const GAP = `${SPACE}{0,200}`;
 
-/** `name = `, `"name": ` and the like. */
-const NAME = new RegExp(String.raw`(?<![\w.-])([\w.-]{2,200})\\{0,7}["'\`]?${GAP}(?:=|:(?![:/]))(${GAP})`, 'g');
+/** `name = `, `"name": ` and the like. The lookahead takes a word whole, so that the search does not try its parts. */
+const NAME = new RegExp(String.raw`(?<![\w.-])(?=([\w.-]{2,200}))\1\\{0,7}["'\`]?${GAP}(?:=|:(?![:/]))(${GAP})`, 'g');
 
 /** The words in front of a password. An FE logs a statement with a typo as it was sent, so IDENTIFIED may have one. */
 const SQL_PASSWORD = new RegExp(
