@@ -1,4 +1,4 @@
-/** What `init` learns from ~/.ssh/config about the machines that a person has typed. */
+/** Reads for `init` what ~/.ssh/config says about the machines that a person has typed. */
 import { isIP } from 'node:net';
 import { groupBy } from '../base/group-by.ts';
 import { isRenamedBySshConfig, readSshSettings } from '../remote/ssh/ssh-config.ts';

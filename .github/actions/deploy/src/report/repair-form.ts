@@ -10,7 +10,7 @@ export const FORM_VERBS: readonly string[] = [
   'destroy',
 ];
 
-/** What a person enters into the form, apart from a reason. */
+/** The values that a person enters into the form, apart from a reason. */
 export interface FormInputs {
   /** The fields that are not empty, by name, in the order of the form. */
   readonly fields: Readonly<Record<string, string>>;

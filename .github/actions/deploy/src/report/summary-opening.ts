@@ -12,7 +12,7 @@ import {
   runResultSentence,
 } from './verdict.ts';
 
-/** What a job was asked to do with its verb. */
+/** The task that a job was given for its verb. */
 export type JobPurpose =
   | { readonly kind: 'run' }
   /** `realRun` has the words of the command that would carry the plan out. */

@@ -172,7 +172,7 @@ export interface ConditionFix {
    * decides.
    */
   readonly changes?: readonly MachineChange[];
-  /** What `changes` do besides `todo`, worded like it. `doctor --fix` lists this too. */
+  /** The effects of `changes` besides `todo`, worded like it. `doctor --fix` lists them too. */
   readonly alsoDoes?: string;
 }
 

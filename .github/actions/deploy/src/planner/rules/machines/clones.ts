@@ -83,7 +83,7 @@ function sharedFormerAddressProblems(view: ClusterView): Refusal[] {
   return [planProblem('E_CLONE', null, message, way`${keepNewest}, and ${DEPLOY}. Add the others afterwards.`)];
 }
 
-/** What a clone has of its original. */
+/** The things that a clone has from its original. */
 interface CopiedItems {
   readonly containers: readonly string[];
   readonly metadataFolders: readonly string[];

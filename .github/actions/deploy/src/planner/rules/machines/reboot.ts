@@ -215,7 +215,7 @@ interface MachineReboot {
   readonly backends: readonly BeNode[];
   /** The FE, and then the BEs. */
   readonly nodes: readonly (FeNode | BeNode)[];
-  /** What clients lose meanwhile; null if other nodes take over. */
+  /** The service that clients lose meanwhile; null if other nodes take over. */
   readonly outage: string | null;
   readonly gates: readonly SafetyGate[];
   /** The leader on another machine, if it must stop too, because it has no majority without this FE. */

@@ -12,7 +12,7 @@ import { isCalledLost, recoverCommand } from './lost-majority.ts';
 import { wasDroppedUncompared } from './uncompared-backends.ts';
 
 /**
- * What a recovery does with a BE or compute node. The rule: before the FE takes writes, each member has either reported
+ * The treatment of a BE or compute node in a recovery. The rule: before the FE takes writes, each member has either reported
  * its tablets, or is dropped because a person has called its data lost. A BE that is ahead of the FE would acknowledge
  * writes, and ignore them (seen on real StarRocks).
  */
