@@ -71,6 +71,7 @@ describe('the folded files of a pull request', () => {
     rewrite(DIGESTS, text => `${text}192.168.1.10 starrocks-fe ${'a'.repeat(64)} ${'b'.repeat(16)} - earlier\n`);
     compile();
     expect((await check()).forgery?.code).toBe('E_STALE_GENERATED');
+    expect((await review()).forgery?.code).toBe('E_STALE_GENERATED');
   });
 
   it('cannot move a port', async () => {
@@ -79,6 +80,7 @@ describe('the folded files of a pull request', () => {
     writeFileSync(DIGESTS, git('show', `${base}:${DIGESTS}`));
     const { compiled } = await check();
     expect(compiled?.clusterJson.hosts[0]?.be[0]?.ports.brpc_port).toBe(8060);
+    expect((await review()).head.hosts[0]?.be[0]?.ports.brpc_port).toBe(8060);
   });
 
   it('pass after honest compiles, which keep the digests of an earlier version', async () => {
@@ -93,6 +95,7 @@ describe('the folded files of a pull request', () => {
     base = commit();
     git('restore', '--source=HEAD~', '.');
     expect(await check()).toMatchObject(FRESH);
+    expect(await review()).toMatchObject({ isStale: false, forgery: null });
   });
 
   it('are only stale, and not forged, if nobody has compiled', async () => {

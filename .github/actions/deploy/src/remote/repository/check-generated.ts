@@ -23,6 +23,7 @@ import {
   gitPatch,
 } from '#compiler/stale/difference.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { memoize } from '../../planner/world/memoize.ts';
 import { RECOMPILE_HINT, readDesiredState } from './desired-state.ts';
 
 /** The difference between `generated/` and what the cluster file compiles to. */
@@ -43,15 +44,14 @@ export interface GeneratedFolderDiff {
 export const diffGeneratedFolder = async (clusterFile: string, generated: string): Promise<GeneratedFolderDiff> =>
   (await readForDiffs(clusterFile, generated))();
 
+/** @param main the compiled folder of a commit, whose digests and ports replace those that generated/ records */
+export type DiffAfterCommit = (main?: ReadonlyMap<string, string>) => GeneratedFolderDiff;
+
 /**
  * Reads the cluster file and generated/ once, and returns a function that compiles the one and compares it with the other.
- * Its argument is the compiled folder of a commit, whose digests and ports replace those that generated/ records.
  * @throws DeployError E_NO_CLUSTER_FILE
  */
-export async function readForDiffs(
-  clusterFile: string,
-  generated: string,
-): Promise<(main?: ReadonlyMap<string, string>) => GeneratedFolderDiff> {
+export async function readForDiffs(clusterFile: string, generated: string): Promise<DiffAfterCommit> {
   const text = await readFile(clusterFile).catch((error: NodeJS.ErrnoException) => {
     throw new DeployError({
       code: 'E_NO_CLUSTER_FILE',
@@ -80,8 +80,12 @@ export async function readForDiffs(
     };
   };
 
+  const diffAfterCommit = memoize((main: ReadonlyMap<string, string>) =>
+    diffAfter(earlierCompilesOfCommit(previous, main)),
+  );
+
   return main => {
-    if (main !== undefined) return diffAfter(earlierCompilesOfCommit(previous, main));
+    if (main !== undefined) return diffAfterCommit(main);
     // Whether the folder is fresh does not depend on git. If it is not, the answer is what `compile` would write.
     const diff = diffAfter({ previous, digestsFileText, writtenFiles: filesOfLastCompile(previous) });
     return diff.compiled !== null && stalePaths(diff).length === 0 ? diff : diffAfter(readEarlierCompiles(generated));

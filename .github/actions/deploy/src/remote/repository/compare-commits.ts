@@ -1,11 +1,7 @@
-import { createReadStream } from 'node:fs';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join, posix, relative, resolve } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
-import { extract } from 'tar-stream';
-import { withSlashes } from '#compiler/command/compiled-folder.ts';
+import { readTextIfExists, withSlashes } from '#compiler/command/compiled-folder.ts';
 import { currentRepositoryRoot, declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
@@ -17,6 +13,7 @@ import { onlyFromEarlierCommit } from '../../planner/review/earlier-base.ts';
 import { type Review, reviewChange } from '../../planner/review/review.ts';
 import { keyFingerprint } from '../ssh/known-hosts.ts';
 import {
+  type DiffAfterCommit,
   type GeneratedFolderDiff,
   invalidClusterError,
   readForDiffs,
@@ -25,6 +22,7 @@ import {
 } from './check-generated.ts';
 import { RECOMPILE_HINT } from './desired-state.ts';
 import { MAX_HISTORY_COMMITS } from './git-history.ts';
+import { readTextsOfTree } from './git-tree.ts';
 import SAMPLE_MACHINES from './sample-machines.json' with { type: 'json' };
 
 /** The paths to compare: a compiled folder, and the file of trusted host keys, relative to the clone. */
@@ -40,10 +38,10 @@ interface ComparedPaths {
  * @throws DeployError E_BASE, E_GENERATED_BROKEN, E_INVALID_CLUSTER, E_NO_CLUSTER_FILE
  */
 export async function reviewChangesSinceCommit(base: string, input: ComparedPaths) {
-  const readTree = baseTreeReader(input.generatedFolder);
-  const { headFiles, isStale, forgery } = await readHead(base, input, readTree);
+  const readState = stateReader(input.generatedFolder);
+  const { headFiles, isStale, forgery } = await readHead(base, input, readState);
   const head = clusterJsonFromFiles(headFiles, input.generatedFolder);
-  const states = declaredStatesUpTo(base, input.generatedFolder, head.cluster, readTree);
+  const states = declaredStatesUpTo(base, input.generatedFolder, head.cluster, readState);
   const { value: newest } = await states.next();
   const keys = {
     before: await readFileAtCommit(process.cwd(), base, input.knownHostsFile),
@@ -74,17 +72,43 @@ export async function reviewChangesSinceCommit(base: string, input: ComparedPath
 async function readHead(
   base: string,
   { clusterFile, generatedFolder }: ComparedPaths,
-  readTree: BaseTreeReader,
+  readState: StateReader,
 ): Promise<{ headFiles: Map<string, string>; isStale: boolean; forgery: Problem | null }> {
   if (clusterFile === undefined)
     return { headFiles: fileTextsByPath(await readGeneratedTree(generatedFolder)), isStale: false, forgery: null };
-  const diff = await diffGeneratedSinceCommit(base, clusterFile, generatedFolder, readTree);
+
+  const diffAfter = await readForDiffs(clusterFile, generatedFolder);
+  const diff =
+    (await freshDiffAfterBase(base, generatedFolder, diffAfter, readState)) ??
+    (await diffWithForgery(base, generatedFolder, diffAfter, readState));
   if (diff.compiled === null) throw invalidClusterError(diff);
+
   return {
     headFiles: fileTextsByPath(diff.compiled.files),
     isStale: stalePaths(diff).length > 0,
     forgery: diff.forgery,
   };
+}
+
+/**
+ * The usual case, which needs only one compile: generated/ is just what the cluster file compiles to after `base`.
+ * @returns null in any other case
+ */
+async function freshDiffAfterBase(
+  base: string,
+  generated: string,
+  diffAfter: DiffAfterCommit,
+  readState: StateReader,
+): Promise<GeneratedDiffSinceCommit | null> {
+  const name = declaredClusterName(readTextIfExists(join(generated, 'cluster.json')) ?? '');
+  if (name === null) return null;
+
+  const { files, cluster } = await readState(base, name);
+  if (cluster === null) return null;
+
+  const diff = diffAfter(files);
+  const isFresh = diff.compiled !== null && stalePaths(diff).length === 0;
+  return isFresh ? { ...diff, forgery: null } : null;
 }
 
 export interface GeneratedDiffSinceCommit extends GeneratedFolderDiff {
@@ -98,21 +122,29 @@ export interface GeneratedDiffSinceCommit extends GeneratedFolderDiff {
  * so they must follow from `base`, or from an earlier commit of its branch, as after a revert.
  * @throws DeployError E_BASE, E_NO_CLUSTER_FILE
  */
-export async function diffGeneratedSinceCommit(
+export const diffGeneratedSinceCommit = async (
   base: string,
   clusterFile: string,
   generated: string,
-  readTree = baseTreeReader(generated),
+): Promise<GeneratedDiffSinceCommit> =>
+  diffWithForgery(base, generated, await readForDiffs(clusterFile, generated), stateReader(generated));
+
+async function diffWithForgery(
+  base: string,
+  generated: string,
+  diffAfter: DiffAfterCommit,
+  readState: StateReader,
 ): Promise<GeneratedDiffSinceCommit> {
-  const diffAfter = await readForDiffs(clusterFile, generated);
   const own = diffAfter();
   if (own.compiled === null) return { ...own, forgery: null };
+
   let afterBase: GeneratedFolderDiff | undefined;
-  for await (const { files } of declaredStatesUpTo(base, generated, own.compiled.clusterJson.cluster, readTree)) {
+  for await (const { files } of declaredStatesUpTo(base, generated, own.compiled.clusterJson.cluster, readState)) {
     const diff = diffAfter(files);
     if (isDeepStrictEqual(diff.compiled?.files, own.compiled.files)) return { ...own, forgery: null };
     afterBase ??= diff;
   }
+
   const isForged = afterBase !== undefined && stalePaths(own).length === 0;
   return { ...(afterBase ?? own), forgery: isForged ? forgeryProblem(base, generated) : null };
 }
@@ -125,23 +157,29 @@ const forgeryProblem = (base: string, generated: string): Problem => ({
   hint: `Run \`${localCommand('git', 'restore', `--source=${base.slice(0, 12)}`, localPath(generated))} && ${spellCommand('compile')}\`, and commit the result.`,
 });
 
-type BaseTreeReader = (commit: string, cluster: string) => Promise<ReadonlyMap<string, string>>;
-
-/** Returns `readBaseTree` with a memory of its last answer: the check of the digests and the review need the same commit. */
-function baseTreeReader(generated: string): BaseTreeReader {
-  let last: { commit: string; cluster: string; files: ReadonlyMap<string, string> } | undefined;
-
-  return async (commit, cluster) => {
-    if (last?.commit !== commit || last.cluster !== cluster)
-      last = { commit, cluster, files: await readBaseTree(commit, generated, cluster) };
-    return last.files;
-  };
-}
-
 interface CommittedState {
   readonly commit: string;
   readonly cluster: ClusterJson;
   readonly files: ReadonlyMap<string, string>;
+}
+
+/** `cluster` is null if the commit has no sound cluster.json. */
+type ReadState = Omit<CommittedState, 'cluster'> & { readonly cluster: ClusterJson | null };
+
+type StateReader = (commit: string, name: string) => Promise<ReadState>;
+
+/** Returns a reader that remembers its last answer: the check of the digests and the review need the same commit. */
+function stateReader(generated: string): StateReader {
+  let last: { name: string; state: ReadState } | undefined;
+
+  return async (commit, name) => {
+    if (last?.state.commit === commit && last.name === name) return last.state;
+
+    const files = await readBaseTree(commit, generated, name);
+    const { cluster } = readClusterJson(files.get('cluster.json') ?? '');
+    last = { name, state: { commit, files, cluster } };
+    return last.state;
+  };
 }
 
 /**
@@ -152,19 +190,16 @@ async function* declaredStatesUpTo(
   base: string,
   generated: string,
   name: string,
-  readTree: BaseTreeReader,
+  readState: StateReader,
 ): AsyncGenerator<CommittedState, undefined> {
-  const log = ['log', '--first-parent', '--format=%P', `--max-count=${MAX_HISTORY_COMMITS}`];
-  const read = async (commit: string) => {
-    const files = await readTree(commit, name);
-    return { commit, files, cluster: readClusterJson(files.get('cluster.json') ?? '').cluster };
-  };
-  const newest = await read(base);
+  const newest = await readState(base, name);
   if (!newest.files.has('cluster.json')) return;
   if (newest.cluster !== null) yield { ...newest, cluster: newest.cluster };
+
+  const log = ['log', '--first-parent', '--format=%P', `--max-count=${MAX_HISTORY_COMMITS}`];
   const { stdout } = await runProgram('git', [...log, base, '--', join(generated, 'cluster.json')]);
   for (const parent of stdout.match(/^\w+/gm) ?? []) {
-    const { cluster, ...state } = await read(parent);
+    const { cluster, ...state } = await readState(parent, name);
     if (cluster !== null) yield { ...state, cluster };
   }
 }
@@ -210,9 +245,6 @@ export function clusterJsonFromFiles(files: ReadonlyMap<string, string>, where: 
   });
 }
 
-/** Git for Windows would write CRLF into an archive. */
-const UNCONVERTED = ['-c', 'core.autocrlf=false', '-c', 'core.eol=lf'];
-
 const COMMIT = /^[0-9a-f]{40}$/;
 
 /**
@@ -226,25 +258,16 @@ export async function readGeneratedFilesAtCommit(
   generated: string,
 ): Promise<Map<string, string>> {
   if (!COMMIT.test(commit)) throw baseCommitError(commit, 'is not a commit id');
-  const git = (...args: string[]) => runProgram('git', [...UNCONVERTED, ...args], { cwd: clone });
   if (!(await hasCommit(clone, commit))) throw baseCommitError(commit, 'is not in this clone');
-  const found = await git('rev-parse', '--show-cdup', '--verify', '--quiet', `${commit}:./${withSlashes(generated)}`);
-  if (found.exitCode !== 0) return new Map();
-  // In a sub-folder, `git archive` would look for that folder inside the tree.
-  const [top = '', tree = ''] = found.stdout.split('\n');
-  const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-base-'));
+
+  const folder = `${commit}:./${withSlashes(generated)}`;
+  const tree = await runProgram('git', ['rev-parse', '--verify', '--quiet', folder], { cwd: clone });
+  if (tree.exitCode !== 0) return new Map();
+
   try {
-    const file = join(folder, 'base.tar');
-    const { exitCode, stderr } = await git('-C', top || '.', 'archive', '--format=tar', '-o', file, tree);
-    if (exitCode !== 0) throw baseCommitError(commit, `cannot be read: ${stderr.trim()}`);
-    const files = new Map<string, string>();
-    for await (const entry of createReadStream(file, { highWaterMark: 2 ** 22 }).pipe(extract())) {
-      const content = await text(entry);
-      if (entry.header.type === 'file') files.set(entry.header.name, content);
-    }
-    return files;
-  } finally {
-    await rm(folder, { recursive: true, force: true });
+    return readTextsOfTree(clone, tree.stdout.trim());
+  } catch (error) {
+    throw baseCommitError(commit, `cannot be read: ${(error as Error).message}`);
   }
 }
 
