@@ -245,6 +245,11 @@ function describeNextFailure(
   return clauses.length === 0 ? null : `${capitalize(clauses.join(', and '))}.`;
 }
 
+/** The BEs that can take the tablets of a new table, for each machine that has one. */
+const acceptingBackendsByMachine = memoize((view: ClusterView): readonly (readonly BeNode[])[] => [
+  ...groupBy(backendsAcceptingTablets(view, []), node => node.host.address).values(),
+]);
+
 /** Returns one sentence for each thing that clients notice during these operations. */
 function clientEffects(view: ClusterView, operations: readonly Operation[]): string[] {
   const stoppedKeys = stoppedNodes(operations);
@@ -252,9 +257,9 @@ function clientEffects(view: ClusterView, operations: readonly Operation[]): str
 
   const effects: string[] = [];
 
-  const acceptingBackends = backendsAcceptingTablets(view, []);
-  const machinesBefore = countMachines(acceptingBackends);
-  const machinesLeft = countMachines(acceptingBackends.filter(node => !stoppedKeys.has(node.key)));
+  const machines = acceptingBackendsByMachine(view);
+  const machinesBefore = machines.length;
+  const machinesLeft = machines.filter(backends => backends.some(node => !stoppedKeys.has(node.key))).length;
   const machinesNeeded = view.desired.default_replication_num;
   if (machinesLeft < machinesNeeded && machinesLeft < machinesBefore)
     effects.push(

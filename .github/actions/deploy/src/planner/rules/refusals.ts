@@ -147,9 +147,11 @@ function unmetConditions(
   { host, machine }: ReachedMachine,
   conditions: readonly MachineCondition[],
 ): readonly Refusal[] {
-  const dueConditions = conditions.filter(({ checkedBefore, appliesTo }) =>
-    tasksOnMachine(view.request, { host, machine }, appliesTo).some(task => task === checkedBefore),
-  );
+  const tasks = tasksOnMachine(view.request, { host, machine }, 'all');
+  const dueConditions = conditions.filter(({ checkedBefore, appliesTo }) => {
+    const tasksOfCondition = appliesTo === 'fe' ? tasksOnMachine(view.request, { host, machine }, 'fe') : tasks;
+    return tasksOfCondition.some(task => task === checkedBefore);
+  });
 
   const examined = { host, machine, fleet: view };
   const findings = dueConditions.flatMap(condition => evaluateCondition(condition, examined) ?? []);
@@ -164,7 +166,7 @@ function unmetConditions(
 function tasksOnMachine(
   request: RunRequest,
   { host, machine }: ReachedMachine,
-  appliesTo: MachineCondition['appliesTo'],
+  appliesTo: 'all' | 'fe',
 ): readonly DeployTaskOnMachine[] {
   const runTask = TASK_BY_INTENT[request.intent];
 

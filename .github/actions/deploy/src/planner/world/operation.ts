@@ -108,12 +108,41 @@ export function worldAfterOperations(
   world: World,
   progress: MutableRunProgress,
 ): World {
-  let at = world;
+  let worldNow = world;
+  let pending: MachineOperation[] = [];
+
   for (const operation of operations) {
-    recordOperationInRunProgress(progress, operation, at);
-    at = worldAfterOperation(operation, desired, at);
+    if (operation.kind === 'sql') {
+      worldNow = worldAfterMachineOperations(pending, desired, worldNow);
+      pending = [];
+    }
+
+    recordOperationInRunProgress(progress, operation, worldNow);
+    if (operation.kind === 'sql') worldNow = worldAfterOperation(operation, desired, worldNow);
+    else pending.push(operation);
   }
-  return worldAfterHeartbeats(desired, at);
+
+  return worldAfterHeartbeats(desired, worldAfterMachineOperations(pending, desired, worldNow));
+}
+
+/** A wave can have thousands of these operations. Each sees only its own machine, or it would copy the record of all. */
+function worldAfterMachineOperations(
+  operations: readonly MachineOperation[],
+  desired: ClusterJson,
+  world: World,
+): World {
+  if (operations.length === 0) return world;
+
+  const hosts = { ...world.hosts };
+  let worldNow = world;
+  for (const operation of operations) {
+    const machine = hosts[operation.host];
+    const ownHost = machine === undefined ? {} : { [operation.host]: machine };
+    worldNow = worldAfterOperation(operation, desired, { ...worldNow, hosts: ownHost });
+    Object.assign(hosts, worldNow.hosts);
+  }
+
+  return { ...worldNow, hosts };
 }
 
 /** The states in which an operation can leave the machines and the cluster. */

@@ -54,18 +54,21 @@ export const whyReplicasNeedBackends = (v: ClusterView, gate: GateNodes): string
 export const whyOtherBackendsCannotStandIn = (v: ClusterView, { nodes: keys }: GateNodes): string | null =>
   whyTooManyWouldBeDown(v, keys, maxBackendsDown(v.desired.default_replication_num)) ?? unreadBlacklist(v);
 
-/** Returns the location of each BE that is down or has one of these keys, by its name. */
-function locationsOfAbsentBackends(v: ClusterView, keys: readonly string[]): ReadonlyMap<string, string | null> {
+/** The name and the location of each BE that is down. */
+const locationsOfDownBackends = memoize((v: ClusterView): readonly (readonly [string, string | null])[] => {
   const absent = allBackends(v).filter(
     node => !standInBackends(v).has(node) && node.row !== null && !holdsNoTablets(node),
   );
   const strangers = undeclaredBackendMembers(v).filter(row => !isShownAlive(row) && row.is_compute_node !== true);
-  return new Map([
+  return [
     ...absent.map(node => [node.key, node.host.location] as const),
     ...strangers.map(row => [row.host, row.location || null] as const),
-    ...waveOf(v, keys).map(node => [node.key, node.host.location] as const),
-  ]);
-}
+  ];
+});
+
+/** Returns the location of each BE that is down or has one of these keys, by its name. */
+const locationsOfAbsentBackends = (v: ClusterView, keys: readonly string[]): ReadonlyMap<string, string | null> =>
+  new Map([...locationsOfDownBackends(v), ...waveOf(v, keys).map(node => [node.key, node.host.location] as const)]);
 
 const BACKENDS_SHOWN = 6;
 

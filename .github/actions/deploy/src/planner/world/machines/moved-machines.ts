@@ -91,6 +91,8 @@ export const movedNodes = memoize((v: ClusterView): readonly NodeWithNewAddress[
   const { frontends, backends } = v.rows ?? { frontends: [], backends: [] };
   return [...v.frontends, ...v.backends].flatMap((node): NodeWithNewAddress[] => {
     const from = node.row === null ? movedFrom(v, node) : null;
+    if (from === null) return [];
+
     const { service } = node;
     const row =
       service.kind === 'fe'
