@@ -72,7 +72,9 @@ export async function applyPlan(
   };
 
   const isDeploy = request.intent === 'converge';
-  const recordingFleet = isDeploy ? recordingCommitFirst(fleet, () => recordCommit(cluster, machines, world)) : fleet;
+  const planned = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
+  const record = () => recordCommit(cluster, machines, world);
+  const recordingFleet = isDeploy ? recordingCommitFirst(fleet, record, planned) : fleet;
   const result = await converge(cluster, recordingFleet, repairedWorld, request, {
     approved: approval,
     onProgress,
