@@ -514,7 +514,7 @@ describe('restart', () => {
       expect.stringMatching(/^ {2}what: restarts 1 BE on [\d.]+$/),
       '  done: restart starrocks-be on 127.0.0.182',
       expect.stringMatching(/^ {2}During the run, \d+ of \d+ reads failed.*\. Writes were not tested\./),
-      '  kept on 127.0.0.182',
+      '  kept on 127.0.0.182 and the FE machines',
     ]);
     expect(earlier.at(-2)).toContain('deploy: changed');
     const elsewhere = await json('history', '--hosts', '127.0.0.183');

@@ -131,9 +131,10 @@ describeInLab('a cluster of several machines', () => {
         const { exchanges = 0, observe = 0 } = report.counters;
         await way.close();
         expect(report.outcome).toBe('changed');
-        // Three observations, one question for what could keep a BE from starting again, three locks, then stage,
-        // activate and record, and two for the note about the blacklist. Observations during waits come on top.
-        expect(exchanges - observe).toBe(3 + 1 + 3 + 3 + 2);
+        // Three observations, one question for what could keep a BE from starting again, three locks, stage and
+        // activate, two for the note about the blacklist, and a record on each FE machine. Observations during waits
+        // come on top.
+        expect(exchanges - observe).toBe(3 + 1 + 3 + 2 + 2 + 3);
         faulty.declare(wantsBe('30'));
       });
 

@@ -70,11 +70,11 @@ describe('a cluster of several machines', () => {
     const activations = asked.flatMap(one => one.split(' + ')).filter(one => one.startsWith('activate'));
     expect(activations.sort()).toEqual(['activate starrocks-be', 'activate starrocks-fe']);
     expect(asked.length).toBeLessThanOrEqual(2 * 6);
-    // The other FE machines are only locked.
+    // The other FE machines are only locked, and keep the record of the run.
     expect([0, 1, 2].map(index => exchanges.at(host(index).address))).toEqual([
-      ['command', 'session', 'lock', 'release'],
+      ['command', 'session', 'lock', 'record + release'],
       changing('activate starrocks-be'),
-      ['command', 'session', 'lock', 'release'],
+      ['command', 'session', 'lock', 'record + release'],
     ]);
   });
 
