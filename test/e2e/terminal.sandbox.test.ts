@@ -110,6 +110,8 @@ describe('the command line, run on a cluster of two machines', () => {
   });
 
   it('a local file error is reported in one sentence, without a stack trace', async () => {
+    // `trust` would create a folder that is only missing.
+    writeFileSync(join(project.folder, 'no-folder'), '');
     const nowhere = join(project.folder, 'no-folder', 'known_hosts');
     const trust = await command('trust', '--yes', '--generated', project.generated, '--known-hosts', nowhere);
     const ports = await command('ports', '--generated', project.generated, '--cluster', join(nowhere, 'x'));

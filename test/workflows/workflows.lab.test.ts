@@ -381,7 +381,7 @@ describeUnderAct('the workflows under a real runner', () => {
 starrocks: { version: ${version} }
 master_host: 127.0.0.241
 default_replication_num: 1
-hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
+hosts: [{ address: 127.0.0.241, ssh: { port: 1, host_key: 'SHA256:2ZRVFwGrqbGm1z1ZqWLTqSvxKpRk0wQSbiD5eLxtdIA' } }]
 `;
 
     it('has a plan, a deploy and an issue of its own, and the first one is left alone', async () => {
