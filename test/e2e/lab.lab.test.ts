@@ -222,20 +222,12 @@ describeInLab('the shutdown of a test lab', () => {
   });
 
   it('happens when the process that started the lab is killed, and the next lab removes the leftovers', async () => {
-    const child = spawn(
-      process.execPath,
-      [
-        '--import',
-        'tsx',
-        '--input-type=module',
-        '-e',
-        `import { startLab } from ${JSON.stringify(join(import.meta.dirname, '../lab/lab.ts'))};
-         console.log((await startLab({ hosts: 2, docker: true })).subnet);`,
-      ],
-      { stdio: ['ignore', 'pipe', 'inherit'] },
-    );
-    const subnet = await new Promise<string>(resolve => {
+    const child = spawn(process.execPath, ['compiler/run.mjs', 'test/lab/hold-lab.ts'], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    const subnet = await new Promise<string>((resolve, reject) => {
       child.stdout.once('data', (line: Buffer) => resolve(line.toString()));
+      child.once('exit', code => reject(new Error(`the process of the lab has ended with ${code}`)));
     });
     const name = nameOf({ subnet });
     const processes = await processesOf(name);
