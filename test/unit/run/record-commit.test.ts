@@ -45,7 +45,14 @@ it('beside an activation, which records the commit itself, only the parts of a r
       unrecorded.push('statement' in operation ? operation.statement.kind : operation.kind);
   }
 
-  const partsOfRestart = ['activate', 'writeBlacklisted', 'addToBlacklist', 'removeFromBlacklist', 'transferLeader'];
+  const partsOfRestart = [
+    'activate',
+    'writeBlacklisted',
+    'addToBlacklist',
+    'awaitLoads',
+    'removeFromBlacklist',
+    'transferLeader',
+  ];
   expect(unrecorded.sort()).toEqual([...PREPARATIONS, ...partsOfRestart].sort());
 });
 

@@ -14,6 +14,7 @@ const PARTS_OF_RESTART: ReadonlySet<Operation['kind'] | SqlStatement['kind']> = 
   'activate',
   'writeBlacklisted',
   'addToBlacklist',
+  'awaitLoads',
   'removeFromBlacklist',
   'transferLeader',
 ]);
