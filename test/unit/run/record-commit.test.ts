@@ -34,15 +34,14 @@ it('a deploy that has only prepared records no commit', async () =>
   expect(await eventsOf(...PREPARATIONS.map(kind => ({ kind })))).toEqual(['run', 'run', 'run']));
 
 it('beside an activation, which records the commit itself, only the parts of a restart need no record', async () => {
-  const operations = [
+  const operations: { kind: string; statement?: { kind: string } }[] = [
     ...Object.keys(machineOperations).map(kind => ({ kind })),
     ...SQL_STATEMENT_KINDS.map(kind => ({ kind: 'sql', statement: { kind } })),
   ];
   const unrecorded: string[] = [];
   for (const operation of operations) {
     const events = await eventsInPlan([{ kind: 'activate' }], [operation]);
-    if (!events.includes('record'))
-      unrecorded.push('statement' in operation ? operation.statement.kind : operation.kind);
+    if (!events.includes('record')) unrecorded.push((operation.statement ?? operation).kind);
   }
 
   const partsOfRestart = [
