@@ -33,6 +33,13 @@ it('returns every regular file as committed, also in a sub-folder of a clone tha
   expect(Object.fromEntries(readTextsOfTree(join(clone, 'top/a'), 'HEAD:top'))).toEqual(TEXTS);
 });
 
+it('drops the byte order mark that an editor has put before a file', () => {
+  writeFileSync(join(clone, 'top/cluster.json'), '\ufeff{}\n');
+  gitIn(clone, 'add', '.');
+  gitIn(clone, 'commit', '-m', 'saved on Windows');
+  expect(readTextsOfTree(clone, 'HEAD:top').get('cluster.json')).toBe('{}\n');
+});
+
 it('fails if the clone lacks the content of a file', () => {
   const id = gitIn(clone, 'rev-parse', 'HEAD:top/a/same');
   rmSync(join(clone, '.git/objects', id.slice(0, 2), id.slice(2)));

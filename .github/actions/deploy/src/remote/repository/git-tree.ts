@@ -5,6 +5,9 @@ const REGULAR_FILE = /^100\d{3} blob (\w+)\t(.+)$/s;
 
 const LINE_BREAK = 0x0a;
 
+/** Unlike `Buffer.toString`, a decoder drops a byte order mark, with which cluster.json would not parse. */
+const UTF8 = new TextDecoder();
+
 /**
  * Returns the texts of the files in a tree of git by path, as they were committed, whatever the settings for line ends.
  * @throws Error with git's words if it cannot read them all
@@ -33,7 +36,7 @@ function readBlobs(clone: string, ids: ReadonlySet<string>): Map<string, string>
     if (size === undefined) throw new Error(`the object ${id} is missing`);
 
     const end = start + Number(size);
-    textsById.set(id, output.toString('utf8', start, end));
+    textsById.set(id, UTF8.decode(output.subarray(start, end)));
     offset = end + 1;
   }
   return textsById;
