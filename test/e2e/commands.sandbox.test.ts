@@ -754,13 +754,14 @@ describe('the `destroy` command', () => {
 
   /**
    * Lists what a deploy has put on the machines. Data and logs count only by name, because StarRocks goes on writing.
+   * An FE may replace its journal file with the next one at any time, so the number of that file does not count.
    */
   const folders = (): string[] =>
     sandbox.hosts.flatMap(one =>
       every(one.deployDir).map(file => {
         const path = relative(one.deployDir, file);
         const digest = /^(data|log)\//.test(path) ? '' : createHash('sha256').update(readFileSync(file)).digest('hex');
-        return `${one.address} ${path} ${digest}`;
+        return `${one.address} ${path.replace(/\w+\.jdb$/, 'NUMBER.jdb')} ${digest}`;
       }),
     );
 
