@@ -161,9 +161,11 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   });
 
   it('fires for an FE and a BE that crash again and again', async () => {
+    // The rule samples `up` at fixed times. A state that lasts for only one late scrape can fall between two of them.
     const isUp = (service: string, value: number) =>
       until(`up is ${value} for ${service}`, async () => {
-        const found = await prometheus.query(`up{host="${three.address}", service="starrocks-${service}"} == ${value}`);
+        const up = `up{host="${three.address}", service="starrocks-${service}"}`;
+        const found = await prometheus.query(hastened(`last_over_time(${up}[2m:15s]) == ${value}`));
         return found.length === 1;
       });
     const crash = async (kind: 'fe' | 'be'): Promise<void> => {
