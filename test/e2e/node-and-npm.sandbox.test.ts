@@ -104,7 +104,7 @@ describe('the CLI under different Node and npm versions, which it downloads', ()
     const deployed = await run(own, ['npm', 'run', 'deploy'], env);
     expect(deployed).toMatchObject({ code: 0, said: expect.stringContaining('is as declared. All 3 FEs and 3 BEs') });
     const status = await run(own, ['npm', 'run', '--silent', 'status', '--', '--json'], env);
-    expect(JSON.parse(status.stdout)).toMatchObject({ outcome: 'converged' });
+    expect(JSON.parse(status.stdout), status.said).toMatchObject({ outcome: 'converged' });
 
     // This project runs from its sources.
     const project = resolve('.');
