@@ -1,6 +1,6 @@
 /**
  * Everything that depends on a StarRocks release, read on 2026-12-24 in its release notes, its documentation
- * (deployment/upgrade.md, deployment/downgrade.md) and its source. To support a new release, change this file.
+ * (deployment/upgrade.md, deployment/downgrade.md) and its source. test/docs/new-release.md says how to add a release.
  */
 
 /** A minor release with all its patches. */
@@ -97,6 +97,21 @@ export const DOWNGRADE_LIMITS: readonly DowngradeLimit[] = [
   { sinceRelease: '4.2.0', targetSeries: '4.1', lowestRelease: '4.1.9' },
 ];
 
+/** A downgrade that StarRocks allows only after checks by a person, so that no deploy does it. */
+export interface ManualDowngrade {
+  /** The first series whose metadata needs the checks before any older series reads it. */
+  readonly sinceSeries: string;
+  /** Why a deploy refuses, as a clause without a full stop. */
+  readonly why: string;
+}
+
+export const MANUAL_DOWNGRADES: readonly ManualDowngrade[] = [
+  {
+    sinceSeries: '3.3',
+    why: 'all schema changes must be finished and forgotten before 3.2 can read the metadata, which only a person can check',
+  },
+];
+
 /** The first release with each behaviour. */
 export const FIRST_RELEASE_BY_FEATURE = {
   /**
@@ -185,6 +200,17 @@ export const seriesOf = (release: string): string => release.split('.').slice(0,
 /** Returns the entry of `RELEASE_SERIES` for a release's minor version, such as 4.1; undefined if there is none. */
 export const findReleaseSeries = (release: string): ReleaseSeries | undefined =>
   RELEASE_SERIES.find(({ name }) => name === seriesOf(release));
+
+/** The newest series in `RELEASE_SERIES`, such as `4.2`. */
+export const NEWEST_KNOWN_SERIES: string = RELEASE_SERIES.at(-1)?.name ?? '';
+
+/** Whether the release belongs to this series or to a later one. A release candidate belongs to its series. */
+export const isOfSeriesOrLater = (release: string, series: string): boolean =>
+  isAtLeast(`${seriesOf(release)}.0`, `${series}.0`);
+
+/** Whether the series of this release is newer than the table, so that none of its limits and settings are known. */
+export const isOfUnknownSeries = (release: string): boolean =>
+  isRelease(release) && seriesOf(release) !== NEWEST_KNOWN_SERIES && isOfSeriesOrLater(release, NEWEST_KNOWN_SERIES);
 
 /**
  * Returns the two series around a release whose own series StarRocks has left out, such as 3.5 and 4.0 for 3.6.0. Returns

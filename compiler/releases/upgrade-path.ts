@@ -6,17 +6,31 @@ import {
   IRREVERSIBLE_SETTINGS,
   type IrreversibleSetting,
   isAtLeast,
+  isOfSeriesOrLater,
+  isOfUnknownSeries,
+  MANUAL_DOWNGRADES,
+  NEWEST_KNOWN_SERIES,
   RELEASE_SERIES,
   seriesOf,
   UPGRADE_PREREQUISITES,
 } from './release-table.ts';
+import { rollbackConsent, UPDATE_PROGRAM, unknownSeriesClause, unknownSeriesNotice } from './unknown-series.ts';
 
 export interface VersionChangeObstacle {
   /** Why the version change is refused, as a clause without a full stop. */
   readonly why: string;
   /** A sentence that says what to write into cluster.yaml instead, or what to do before. */
   readonly advice: string;
+  /**
+   * The entry of `accept_warnings` with which a person may go on regardless. Only an obstacle that is assumed, because
+   * its series is unknown, has one.
+   */
+  readonly consent?: string;
 }
+
+/** Whether a person has accepted the risk of this obstacle in cluster.yaml. */
+export const isOverruled = ({ consent }: VersionChangeObstacle, acceptedWarnings: readonly string[] = []): boolean =>
+  consent !== undefined && acceptedWarnings.includes(consent);
 
 /**
  * Returns the reason why a node must not go from one release directly to the other, or null if it may.
@@ -31,7 +45,18 @@ export function directVersionChangeObstacle(kind: 'fe' | 'be', from: string, to:
     };
   }
   if (up) return startTooLow(from, to);
-  return kind === 'be' ? null : (manualDowngrade(from, to) ?? belowFloor(from, to));
+  return kind === 'be' ? null : metadataObstacle(from, to);
+}
+
+/**
+ * Returns why an FE of release `reader` cannot load metadata that an FE of release `writtenBy` has ever written; null
+ * if it can. Any number of series may lie between the two, because a cluster can go back in several deploys.
+ */
+export function metadataObstacle(writtenBy: string, reader: string): VersionChangeObstacle | null {
+  if (isAtLeast(reader, writtenBy)) return null;
+
+  // Known limits come first, because no consent overrules them.
+  return manualDowngrade(writtenBy, reader) ?? belowFloor(writtenBy, reader) ?? unknownLimits(writtenBy, reader);
 }
 
 /** Names the release to install first on a way that crosses several series. */
@@ -43,23 +68,42 @@ function firstStepAdvice(kind: 'fe' | 'be', from: string, to: string): string {
       areNeighbours(seriesOf(from), name) &&
       compareReleases(from, newestPatch) === direction,
   );
-  if (next === undefined)
-    return `Write a release of the series ${direction < 0 ? 'after' : 'before'} ${seriesOf(from)}, deploy, and continue from there.`;
+  if (next === undefined) return `Write a release of ${guessNextSeries(from, to)}, deploy, and continue from there.`;
 
   // The first step may have a condition of its own, which a person must meet first.
   const obstacle = directVersionChangeObstacle(kind, from, next.newestPatch);
-  return obstacle?.advice ?? `Write ${next.newestPatch}, deploy, and continue from there.`;
+  const hasCondition = obstacle !== null && obstacle.consent === undefined;
+  return hasCondition ? obstacle.advice : `Write ${next.newestPatch}, deploy, and continue from there.`;
 }
 
-function areNeighbours(one: string, other: string): boolean {
-  if (one === other) return true;
-  const [a, b] = [one, other].map(name => RELEASE_SERIES.findIndex(series => series.name === name));
-  if (a !== undefined && b !== undefined && a >= 0 && b >= 0) return Math.abs(a - b) === 1;
-  // For a series that the release table does not know yet, consecutive minor versions of one major version are
-  // neighbours.
-  const [major, minor] = one.split('.').map(Number);
-  const [otherMajor, otherMinor] = other.split('.').map(Number);
-  return major === otherMajor && Math.abs((minor ?? 0) - (otherMinor ?? 0)) === 1;
+function majorAndMinor(release: string): readonly [major: number, minor: number] {
+  const [major = 0, minor = 0] = release.split('.').map(Number);
+  return [major, minor];
+}
+
+/** Names the series that follows that of `from` on the way to `to`, where the table does not have it. */
+function guessNextSeries(from: string, to: string): string {
+  const [major, minor] = majorAndMinor(from);
+  if (isAtLeast(from, to)) return minor > 0 ? `${major}.${minor - 1}` : `the last series before ${major}.0`;
+
+  const nextMinor = `${major}.${minor + 1}`;
+  const staysInMajor = majorAndMinor(to)[0] === major;
+  return staysInMajor ? nextMinor : `${nextMinor} (or of ${major + 1}.0, if StarRocks has no ${nextMinor})`;
+}
+
+const areNeighbours = (one: string, other: string): boolean =>
+  one === other || follows(one, other) || follows(other, one);
+
+/** Whether the series `later` comes right after `earlier`. */
+function follows(later: string, earlier: string): boolean {
+  const position = RELEASE_SERIES.findIndex(({ name }) => name === earlier);
+  const knownSuccessor = position < 0 ? undefined : RELEASE_SERIES[position + 1];
+  if (knownSuccessor !== undefined) return knownSuccessor.name === later;
+
+  // Nobody knows which series will be the last of its major version, so the next X.0 may follow any new series.
+  const [major, minor] = majorAndMinor(earlier);
+  const mayBeLastOfMajor = isOfSeriesOrLater(earlier, NEWEST_KNOWN_SERIES);
+  return later === `${major}.${minor + 1}` || (mayBeLastOfMajor && later === `${major + 1}.0`);
 }
 
 function startTooLow(from: string, to: string): VersionChangeObstacle | null {
@@ -74,18 +118,32 @@ function startTooLow(from: string, to: string): VersionChangeObstacle | null {
   };
 }
 
-const manualDowngrade = (from: string, to: string): VersionChangeObstacle | null =>
-  seriesOf(from) === '3.3' && seriesOf(to) === '3.2'
-    ? {
-        why: 'all schema changes must be finished and forgotten before 3.2 can read the metadata, which only a person can check',
-        advice: 'Follow StarRocks’ documentation of this downgrade by hand.',
-      }
-    : null;
+function manualDowngrade(from: string, to: string): VersionChangeObstacle | null {
+  const manual = MANUAL_DOWNGRADES.find(
+    ({ sinceSeries }) => isOfSeriesOrLater(from, sinceSeries) && !isOfSeriesOrLater(to, sinceSeries),
+  );
+  if (manual === undefined) return null;
+  return { why: manual.why, advice: 'Follow StarRocks’ documentation of this downgrade by hand.' };
+}
+
+/** Most series have limited the way back to the series before, so we assume that an unknown one has no way back. */
+function unknownLimits(from: string, to: string): VersionChangeObstacle | null {
+  if (!isOfUnknownSeries(from) || seriesOf(from) === seriesOf(to)) return null;
+
+  const consent = rollbackConsent(from);
+  return {
+    why: `${unknownSeriesClause(from)}, and assumes that ${to} cannot read its metadata`,
+    advice: `${UPDATE_PROGRAM} Or, if the release notes of ${seriesOf(from)} allow a downgrade to ${to}, add \`${consent}\` to \`accept_warnings\`.`,
+    consent,
+  };
+}
 
 /** Returns the strictest rule on how old a release of the series of `to` may be after a downgrade from `from`. */
 function floorOf(from: string, to: string): DowngradeLimit | undefined {
+  // A release candidate may already write the metadata of its release.
+  const writer = from.replace(/-rc\d+$/, '');
   return DOWNGRADE_LIMITS.filter(
-    ({ sinceRelease, targetSeries }) => isAtLeast(from, sinceRelease) && targetSeries === seriesOf(to),
+    ({ sinceRelease, targetSeries }) => isAtLeast(writer, sinceRelease) && targetSeries === seriesOf(to),
   )
     .sort((a, b) => compareReleases(a.lowestRelease, b.lowestRelease))
     .at(-1);
@@ -101,8 +159,8 @@ function belowFloor(from: string, to: string): VersionChangeObstacle | null {
 }
 
 /**
- * Returns null if an upgrade from `from` to `to` can be undone. Otherwise returns the lowest release of the old series
- * that can still read the metadata once an FE has run `to`.
+ * Returns the lowest release of the old series that can still read the metadata once an FE has run `to`; null if
+ * `DOWNGRADE_LIMITS` allows `from` itself. `metadataObstacle` knows the other reasons against a rollback too.
  */
 export function lowestDowngradeTarget(from: string, to: string): string | null {
   if (compareReleases(from, to) >= 0) return null;
@@ -114,8 +172,10 @@ export function lowestDowngradeTarget(from: string, to: string): string | null {
 export const settingsBlockingDowngrade = (from: string, to: string): readonly IrreversibleSetting[] =>
   IRREVERSIBLE_SETTINGS.filter(({ sinceRelease }) => isAtLeast(from, sinceRelease) && !isAtLeast(to, sinceRelease));
 
-/** Returns a sentence about a newer patch of the same series, or about the end of the series, or nothing. */
+/** Returns a sentence about a newer patch of the same series, about the end of the series, or that it is unknown. */
 export function newerPatchOrEndOfLifeNotice(release: string): string[] {
+  if (isOfUnknownSeries(release)) return [`${unknownSeriesNotice(release)} ${UPDATE_PROGRAM}`];
+
   const series = findReleaseSeries(release);
   if (series === undefined) return [];
   const newer = compareReleases(release, series.newestPatch) < 0;
@@ -133,17 +193,37 @@ export function newerPatchOrEndOfLifeNotice(release: string): string[] {
   ];
 }
 
-/**
- * Returns a warning if nobody can undo the upgrade once an FE runs the newer release, or null if there is a way back.
- */
+/** Returns a warning if a deploy would refuse to undo the upgrade once an FE runs the newer release; otherwise null. */
 export function downgradeWarning(from: string, to: string, progress: 'planned' | 'begun' = 'planned'): string | null {
+  const obstacle = metadataObstacle(to, from);
+  if (obstacle === null) return null;
+
   const lowest = lowestDowngradeTarget(from, to);
-  if (lowest === null) return null;
+  const fact =
+    lowest === null
+      ? `A deploy will refuse to roll back from ${to} to ${from}: ${obstacle.why}.`
+      : `You cannot roll back from ${to} to ${from}: once an FE runs ${to}, only ${lowest} and later can read the metadata.`;
+  if (progress === 'begun') return fact;
+
+  return `${fact} ${lowest === null ? precautionWithoutWayBack(from, to) : precautionForFloor(from, lowest)}`;
+}
+
+function precautionWithoutWayBack(from: string, to: string): string {
+  const tryFirst = 'Try the upgrade on a test cluster first, and keep a copy of the data.';
+  if (!isOfUnknownSeries(to)) return tryFirst;
+
+  const changesMajor = majorAndMinor(from)[0] !== majorAndMinor(to)[0];
+  const noSkip = changesMajor
+    ? ` Check that StarRocks has no series between ${seriesOf(from)} and ${seriesOf(to)}.`
+    : '';
+  return `${UPDATE_PROGRAM}${noSkip} ${tryFirst}`;
+}
+
+function precautionForFloor(from: string, lowest: string): string {
   const newest = findReleaseSeries(from)?.newestPatch;
-  const known = newest !== undefined && isAtLeast(newest, lowest);
-  const first = known
+  const isReleased = newest !== undefined && isAtLeast(newest, lowest);
+  const first = isReleased
     ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`
     : `No release of ${seriesOf(from)} that could read it is known yet (${lowest} is announced): wait for it`;
-  const fact = `You cannot roll back from ${to} to ${from}: once an FE runs ${to}, only ${lowest} and later can read the metadata.`;
-  return progress === 'begun' ? fact : `${fact} ${first}, if you may need to roll back.`;
+  return `${first}, if you may need to roll back.`;
 }
