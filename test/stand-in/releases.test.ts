@@ -1,4 +1,4 @@
-import { appendFileSync, readdirSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { bootstrap, type Machine, openSite, type Site, until, untilAlive } from './machine.ts';
 import { knowsOperation, newOperation } from './releases.ts';
@@ -94,6 +94,23 @@ describe('a simulated FE', () => {
     await two.install('3.4.10');
     two.startFe();
     await until('it is ready', () => two.isReady());
+  });
+
+  it('lets a newer follower write the image, unless `checkpoint_only_on_leader` is on', async () => {
+    await bootstrap(site, 2);
+    await two.stop('fe');
+    await two.install('4.0.16');
+    two.startFe();
+    await until('the leader knows its release', async () =>
+      (await one.sql('SHOW FRONTENDS').catch(() => [])).some(row => row['Version']?.startsWith('4.0.16')),
+    );
+    const writerOfNewImage = async () =>
+      readFileSync(one.path('fe/meta/image/v2', await expectImages(made => [[], [made]])), 'utf8').trim();
+
+    await one.sql('ADMIN SET FRONTEND CONFIG ("checkpoint_only_on_leader" = "true")');
+    expect(await writerOfNewImage()).toBe('3.5.12');
+    await one.sql('ADMIN SET FRONTEND CONFIG ("checkpoint_only_on_leader" = "false")');
+    expect(await writerOfNewImage()).toBe('4.0.16');
   });
 
   it('cannot load the metadata of a newer release if it is older than the lowest supported downgrade target', async () => {

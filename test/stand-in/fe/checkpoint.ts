@@ -1,5 +1,6 @@
 import { scaled, sleep } from '../process/pace.ts';
-import { imageFolders, makesStarManagerImage } from '../releases.ts';
+import { isAtLeast } from '../process/release.ts';
+import { imageFolders, makesStarManagerImage, readsMetadataOf } from '../releases.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { othersOf, tell } from './config-push.ts';
 import type { FrontendProcess } from './frontend-process.ts';
@@ -11,7 +12,7 @@ import { type Image, STARMGR } from './metadata.ts';
  */
 const periodMs = scaled(Number(process.env['STANDIN_CHECKPOINT_MS'] ?? '5000'));
 
-/** One kind of image, as the leader writes it. */
+/** One kind of image. */
 interface Kind {
   /** As the log calls it. */
   readonly subdir: string;
@@ -27,7 +28,20 @@ function kindsOf({ release, config }: FrontendProcess): readonly Kind[] {
   return [own, { subdir: `/${STARMGR}`, folders: [STARMGR], due: state => 3 * state.image_due }];
 }
 
-/** ALTER SYSTEM CREATE IMAGE only asks for images: the leader writes them later, and copies them to every other FE. */
+/**
+ * Returns the release of the FE that writes the next image. From 3.4 on, the leader picks the living FE with the least
+ * heap in use, and itself last (CheckpointController.getWorkers). Here, that is always the one with the newest release.
+ */
+function releaseOfWorker({ release, config, me }: FrontendProcess, state: ClusterState): string {
+  if (!isAtLeast(release, '3.4.0') || config.isOn('checkpoint_only_on_leader')) return release;
+
+  const others = state.frontends.flatMap(({ name, alive, version }) =>
+    alive && name !== me.name && version !== null ? version.replace(/-[^-]*$/, '') : [],
+  );
+  return others.reduce((newest, other) => (isAtLeast(newest, other) ? newest : other), others[0] ?? release);
+}
+
+/** ALTER SYSTEM CREATE IMAGE only asks for images: one FE writes them later, and the leader copies them to all. */
 export async function keepCheckpoints(fe: FrontendProcess): Promise<void> {
   await Promise.all(kindsOf(fe).map(kind => keepImage(fe, kind)));
 }
@@ -41,7 +55,13 @@ async function keepImage(fe: FrontendProcess, kind: Kind): Promise<void> {
     const written = fe.metadata.newestImage(kind.folders);
     const due = kind.due(state);
     const isDue = (written?.index ?? 0) < due;
-    const image = isDue ? { index: due, release: fe.release } : written;
+    const release = releaseOfWorker(fe, state);
+    // The worker loads the last image, and replays the journal after it (GlobalStateCheckpointWorker.doCheckpoint).
+    if (isDue && written !== null && !readsMetadataOf(release, written.release)) {
+      fe.log('WARN', 'create image failed', 'CheckpointWorker.createImage():107');
+      continue;
+    }
+    const image = isDue ? { index: due, release } : written;
     if (image === null) continue;
     if (isDue) {
       fe.metadata.writeImage(image, kind.folders);

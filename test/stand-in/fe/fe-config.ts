@@ -19,6 +19,7 @@ interface Key {
 const known: Readonly<Record<string, Key>> = {
   arrow_flight_port: { type: 'int', value: '-1', since: '3.5.0' },
   bdbje_reset_election_group: { type: 'boolean', value: 'false' },
+  checkpoint_only_on_leader: { type: 'boolean', value: 'false', mutable: true, since: '3.4.0' },
   cloud_native_meta_port: { type: 'int', value: '6090' },
   default_replication_num: { type: 'short', value: '3', mutable: true },
   drop_backend_after_decommission: { type: 'boolean', value: 'true', mutable: true },
