@@ -118,6 +118,11 @@ export const FIRST_RELEASE_BY_FEATURE = {
    * FEs write the image of their metadata only to `image/v2`, and no longer also to `image` (GlobalStateMgr.saveImage).
    */
   imageInV2Only: '3.5.0',
+  /**
+   * The leader lets another FE write the image of the metadata, unless `checkpoint_only_on_leader` is on
+   * (CheckpointController.getWorkers).
+   */
+  followerWritesImage: '3.4.0',
   /** A cluster on object storage can write snapshots of itself. */
   clusterSnapshots: '3.4.2',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */

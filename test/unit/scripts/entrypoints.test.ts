@@ -108,6 +108,14 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
         await expect.poll(() => c.read('run/state/fe/peers').trim(), { timeout: 5000 }).toBe(MASTER);
       });
 
+      it('lets only the leader write images while the machine has the guard of a release change', async () => {
+        c.wholeMetadata();
+        c.write('run/state/fe/image-guard', 'format 1\nown false\n');
+        c.start('fe-entrypoint.sh');
+        await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(1);
+        expect(c.read('fe/conf/fe.conf')).toMatch(/^checkpoint_only_on_leader = true\n$/m);
+      });
+
       it('is not started if its join was interrupted', async () => {
         c.wholeMetadata();
         c.write('run/state-copy/joining', '');

@@ -30,13 +30,15 @@ interface PlanPhase {
 }
 
 /** Steps that the plan does not show, because they stop no node and occur in every phase. */
-const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 'track']);
+const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 'track', 'guard', 'memo']);
 /** Actions that get no phase of their own. The plan lists them in small print with a neighbouring phase. */
 const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set([
   'note',
   'hold',
   'resume',
   'image',
+  'confine',
+  'unconfine',
   'copy',
   'rename',
   'watch',

@@ -30,6 +30,7 @@ import type { DesiredState } from '../remote/repository/desired-state.ts';
 import type { RunProvenance } from '../remote/repository/provenance.ts';
 import type { SshLoginOptions } from '../remote/ssh/login.ts';
 import { hasBePortChanged } from '../remote/starrocks/live/probes.ts';
+import { NO_UPGRADE_OVERRIDES } from '../remote/starrocks/live/settings.ts';
 import { LiveCluster } from '../remote/starrocks/live-cluster.ts';
 import { volumeSettings } from '../remote/starrocks/object-storage/storage-volume.ts';
 import { sqlAccountOf } from '../remote/starrocks/session/login.ts';
@@ -233,13 +234,13 @@ export class ClusterMachines implements FleetOperations {
 
     const needsBlacklists = cluster.known && (probedAddresses === 'all' || hasUnreadOrAutomaticBlacklists(before));
     const [switches, blacklists] = await Promise.all([
-      cluster.known ? this.liveCluster.settings.switches(hosts) : {},
+      cluster.known ? this.liveCluster.settings.switches(hosts) : NO_UPGRADE_OVERRIDES,
       needsBlacklists ? this.liveCluster.members.blacklists(world) : {},
     ]);
 
     const recovery = await this.#recovery?.observe(this.#viewOf(world));
     this.#lastObserved = world;
-    return { ...world, upgrade_overrides_by_fe: switches, ...blacklists, ...(recovery !== undefined && { recovery }) };
+    return { ...world, ...switches, ...blacklists, ...(recovery !== undefined && { recovery }) };
   }
 
   /**

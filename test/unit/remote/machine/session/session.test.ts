@@ -677,6 +677,18 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     expect((await s.observe()).fe.state.uncompared_backends).toBeUndefined();
   });
 
+  it('records the guard of metadata images with the own setting and a newer writer, and deletes it again', async () => {
+    const m = machine(shell);
+    const s = await locked(m);
+    for (const guard of [{ own_setting: false }, { own_setting: true, newer_writer: '4.2.0-rc01' }]) {
+      await s.run({ kind: 'writeImageGuard', host: at, guard });
+      expect((await s.observe()).fe).toMatchObject({ image_journal_id: null, state: { image_guard: guard } });
+    }
+    expect(m.read('state/fe/image-guard')).toBe('format 1\nown true\nwriter 4.2.0-rc01\n');
+    await s.run({ kind: 'writeImageGuard', host: at, guard: null });
+    expect((await s.observe()).fe.state.image_guard).toBeUndefined();
+  });
+
   describe('moving the storage of a BE aside', () => {
     const STORAGE = 'data/be/storage';
     const members = ['state/be/member', 'data/be/state/member'];
@@ -791,6 +803,33 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       expect(copies(m)).toEqual([expect.stringMatching(/^meta\.copy-\d{8}T\d{6}Z-3\.3\.18$/)]);
       expect(m.read(`data/fe/${name}/image/ROLE`)).toBe('role');
       expect(m.read('data/fe/meta/image/ROLE')).toBe('role');
+    });
+
+    it('shows the releases of the copies of this very metadata, and the recorded newest release', async () => {
+      const m = machine(shell);
+      const metadata = (folder: string, clusterId: number, image: number) => {
+        mkdirSync(join(m.deploy, 'data/fe', folder, 'image/v2'), { recursive: true });
+        writeFileSync(join(m.deploy, 'data/fe', folder, 'image/VERSION'), `clusterId=${clusterId}\n`);
+        writeFileSync(join(m.deploy, 'data/fe', folder, `image/v2/image.${image}`), '');
+      };
+      filled(m);
+      metadata('meta', 7, 50);
+      metadata('meta.copy-20260101T000000Z-4.1.8', 7, 20);
+      metadata('meta.copy-20260102T000000Z-4.2.0', 8, 20);
+      metadata('meta.copy-20260103T000000Z-4.2.1', 7, 90);
+      metadata('meta.copy-of-mine', 7, 20);
+      const s = await locked(m);
+      await s.run({ kind: 'writeNewestRelease', host: at, release: '4.1.8' });
+      await s.run(copy);
+      expect((await s.observe()).fe).toMatchObject({
+        cluster_id: '7',
+        image_journal_id: 50,
+        newest_release_run: '4.1.8',
+        metadata_copies: [
+          { release: '4.1.8', image_journal_id: 20 },
+          { release: '3.3.18', image_journal_id: 50 },
+        ],
+      });
     });
 
     it('makes no second copy of unchanged metadata, and deletes the remains of an interrupted copy', async () => {

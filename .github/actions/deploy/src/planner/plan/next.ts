@@ -87,6 +87,8 @@ import {
   updateRecordOfUncomparedBackendsRule,
 } from '../rules/recovery/uncompared-backends.ts';
 import { refusalsOfRun } from '../rules/refusals.ts';
+import { endImageGuardRule, guardImagesRule } from '../rules/releases/image-guard.ts';
+import { saveNewestReleaseRule } from '../rules/releases/newest-release.ts';
 import {
   changeReleaseOfCrashingFollowerRule,
   checkpointMetadataAfterDowngradeRule,
@@ -224,6 +226,7 @@ const UPDATE_THE_LEADER: readonly Rule[] = [
   sqlReconcileRule('user'),
   updateBackendAddressesRule,
   cancelDrainsRule,
+  guardImagesRule,
 ];
 
 /** Starts the nodes that are down, and adds the new ones, so that the cluster is whole before a healthy node stops. */
@@ -266,7 +269,9 @@ const ROLL_OUT: readonly Rule[] = [
   suspendBalancingRule,
   // Restore tablet balancing before further restarts, which wait for tablets that are repaired only while it is on.
   checkpointMetadataAfterDowngradeRule,
+  saveNewestReleaseRule,
   restoreBalancingAfterReleaseChangeRule,
+  endImageGuardRule,
   drainBackendsBlockingRestartsRule,
   copyBackendDataRule,
   rollingRestartRule,

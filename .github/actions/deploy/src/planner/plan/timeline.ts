@@ -41,6 +41,10 @@ const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   hold: 1,
   resume: 1,
   // The leader checks once a minute whether it has to write an image.
+  guard: 0,
+  confine: 1,
+  unconfine: 1,
+  memo: 0,
   image: 35,
   stop: 3,
   halt: 3,

@@ -37,7 +37,7 @@ export function stateKey(desired: ClusterJson, { world, downMachinesByAddress }:
       gone === undefined ? '' : textOf(gone, machineText),
       fe === undefined
         ? ''
-        : `${textOf(fe, frontendText)}${Number(missesHeartbeats(fe, feNewest))}${Object.values(world.upgrade_overrides_by_fe[address] ?? {})}`,
+        : `${textOf(fe, frontendText)}${Number(missesHeartbeats(fe, feNewest))}${Object.values(world.upgrade_overrides_by_fe[address] ?? {})}${world.leader_writes_images_by_fe?.[address]}`,
       backends.get(address) ?? '',
       answerText(world, address, host.fe?.name),
       ...[...host.be, ...(host.tools ?? [])].map(one => answerText(world, address, one.name)),
@@ -75,7 +75,7 @@ function blacklistTexts({ blacklists_by_fe = {} }: SimulatedClusterState['world'
 }
 
 const clusterText = (world: World, rows: ClusterStatusRows): string =>
-  `${rows.leader},${world.recovery?.gap?.known && world.recovery.gap.value.partitions.length},${world.replicas.known ? world.replicas.value.unhealthy.length : '?'},${sqlReconcilers.map(([, entry]) => entry.proofKey(world, rows))}`;
+  `${rows.leader},${Object.entries(world.simulated_writers ?? {})},${world.recovery?.gap?.known && world.recovery.gap.value.partitions.length},${world.replicas.known ? world.replicas.value.unhealthy.length : '?'},${sqlReconcilers.map(([, entry]) => entry.proofKey(world, rows))}`;
 
 /** Caches the serialized text of each machine and row, because successive states share most of these objects. */
 const texts = new WeakMap<object, string>();
@@ -123,7 +123,7 @@ const machineText = ({
           `${one.service}${one.digest}${one.state[0]}${one.health[0]}${one.digest_needing_restart ?? ''}${one.settings_being_changed ?? ''}${one.is_adopted ?? ''}${one.overwritten_files?.length ?? ''}`,
       )
       .join(','),
-    `${fe.metadata[0]}${fe.node_name}${fe.role}${fe.recovery}${Number(fe.state.joined_cluster_id !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.state.uncompared_backends ?? ''}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}`,
+    `${fe.metadata[0]}${fe.node_name}${fe.role}${fe.recovery}${Number(fe.state.joined_cluster_id !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.state.uncompared_backends ?? ''}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}${Object.values(fe.state.image_guard ?? {})}${fe.newest_release_run ?? ''}${fe.metadata_copies?.at(-1)?.release ?? ''}`,
     Object.values(be).map(
       data =>
         `${data?.storage[0]}${Number(data?.joined_cluster_id !== null)}${data?.lost_folders?.length ?? ''}${data?.blacklisted_on_fes ?? ''}${data?.is_unclaimed ?? ''}`,

@@ -49,7 +49,7 @@ const whatHappens = (steps: readonly Step[], address: string): string[] =>
  * Steps that the table of hosts leaves out: uploads, and records that machines keep for later runs. They need no
  * approval.
  */
-const SILENT = new Set<Step['action']>(['prepare', 'remember', 'note']);
+const SILENT = new Set<Step['action']>(['prepare', 'remember', 'note', 'guard', 'memo']);
 
 /** Returns `monitoring` and `proxy for clients`, if the machine runs such services. */
 const toolRoles = ({ tools = [] }: CompiledHost): string[] => [

@@ -48,6 +48,7 @@ import {
   sqlManagedConfigDeviations,
   unreadableSettingDeviations,
 } from './service-deviations.ts';
+import { strandedFrontendDeviations } from './stranded-frontends.ts';
 import { unexpectedMemberChanges } from './unexpected-changes.ts';
 
 /**
@@ -71,6 +72,7 @@ export function verifyCluster(
       ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
       ...lostDataDeviations(own, after),
       ...overwrittenFileDeviations(v),
+      ...strandedFrontendDeviations(v),
       ...healthDeviations(readOnlyView(own, after)),
       ...down.filter(
         ({ node, hint }) =>
@@ -87,6 +89,7 @@ export function verifyCluster(
     ...balanceHeld(desired, after),
     ...blacklistDeviations(v),
     ...identities(own, after, rows),
+    ...strandedFrontendDeviations(v),
     ...overwrittenFileDeviations(v),
     ...lostDataDeviations(own, after),
     ...hosts.flatMap(host => [

@@ -13,6 +13,7 @@ import { backendPlacementOf, servicePlacementsOf } from './nodes/placement.ts';
 import { type BackendRow, type FrontendRow, isBackendAt } from './nodes/status-rows.ts';
 import { isElectionStuck, isMajorityLost } from './recovery/lost-majority.ts';
 import { withComparedVersions } from './recovery/recovery-facts.ts';
+import { letsFollowersWriteImages, writersUnderLeader } from './releases/simulated-writers.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import { FLAWLESS_REPLICAS } from './replicas/replica-map.ts';
 import {
@@ -54,6 +55,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
   if (!cluster.known) return { ...world, cluster, node_answers: withAnswers(world.node_answers, answering) };
   const { value: rows } = cluster;
   const switches: Record<string, SettingsOverriddenForUpgrade> = {};
+  const leaderWritesImages: Record<string, boolean> = {};
   const blacklists: Record<string, KnownOrUnknown<readonly BlacklistEntry[]>> = {};
   const heard = mapOrSame(rows.frontends, row => {
     const here = declared.frontendsByHost.get(row.host)?.[0];
@@ -66,6 +68,9 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
     switches[row.host] = world.upgrade_overrides_by_fe[row.host] ?? DEFAULT_SWITCHES;
     blacklists[row.host] = settledBlacklist(world.blacklists_by_fe?.[row.host]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
+    if (version !== null && letsFollowersWriteImages(version))
+      leaderWritesImages[row.host] =
+        world.leader_writes_images_by_fe?.[row.host] ?? machine.fe.state.image_guard !== undefined;
     return updateOrSame(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
   });
   const fresh = new Map<string, readonly ServiceName[]>();
@@ -96,6 +101,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
     return { ...world, node_answers: answers, cluster: unknownWithReason('no quorum of followers is up') };
   }
   const leader = leaderRow(frontends)?.host ?? rows.leader;
+  const writers = writersUnderLeader(world.simulated_writers, frontends);
   return {
     ...world,
     hosts: {
@@ -112,6 +118,8 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
     }),
     node_answers: answers,
     upgrade_overrides_by_fe: switches,
+    leader_writes_images_by_fe: leaderWritesImages,
+    ...(writers !== undefined && { simulated_writers: writers }),
     ...(world.blacklists_by_fe !== undefined && { blacklists_by_fe: blacklists }),
   };
 }

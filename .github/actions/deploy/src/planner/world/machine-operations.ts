@@ -6,7 +6,7 @@ import {
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './disks/data-moves.ts';
-import type { BeData, DataFolderCopy, RecoveryPhase } from './disks/node-data.ts';
+import type { BeData, DataFolderCopy, ImageGuard, RecoveryPhase } from './disks/node-data.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { loadRecordText, type StoredLoadRecord } from './loads/load-record.ts';
 import {
@@ -169,6 +169,20 @@ export const machineOperations = {
         return { ...fe, state: { ...state, settings_before_upgrade: switches, ...more } };
       }),
   }),
+  /** Make the FE start with `checkpoint_only_on_leader`, and save the cluster's own value; null ends that. */
+  writeImageGuard: kind<{ readonly guard: ImageGuard | null }>({
+    nameInErrors: 'saving which FE writes metadata images',
+    machineAfter: (machine, { guard }) =>
+      updateFeData(machine, ({ state: { image_guard: _, ...state }, ...fe }) => ({
+        ...fe,
+        state: { ...state, ...(guard !== null && { image_guard: guard }) },
+      })),
+  }),
+  /** Save in the FE's metadata the newest release that the cluster has run. */
+  writeNewestRelease: kind<{ readonly release: string }>({
+    nameInErrors: 'saving the newest release that the cluster has run',
+    machineAfter: (machine, { release }) => updateFeData(machine, fe => ({ ...fe, newest_release_run: release })),
+  }),
   /** Save on a BE's machine how many tablets it held when its drain began, and when; null forgets it. */
   writeDrain: kind<OnService & { readonly tablet_count: number | null }>({
     nameInErrors: 'saving the drain of',
@@ -193,7 +207,11 @@ export const machineOperations = {
   copyMetadata: kind<{ readonly release: string; readonly expected_digest: string } & StopOptions>({
     nameInErrors: 'copying the metadata',
     stopsService: true,
-    machineAfter: machine => withStoppedContainer(machine, 'starrocks-fe'),
+    machineAfter: (machine, { release }) =>
+      updateFeData(withStoppedContainer(machine, 'starrocks-fe'), fe => ({
+        ...fe,
+        metadata_copies: [...(fe.metadata_copies ?? []), { release, image_journal_id: fe.image_journal_id }],
+      })),
   }),
   /** Save the phase of a recovery in the FE's metadata, and forget the other FEs; null ends the recovery. */
   writeRecovery: kind<{ readonly phase: RecoveryPhase | null }>({

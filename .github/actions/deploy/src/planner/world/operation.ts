@@ -85,11 +85,13 @@ export function worldAfterOperation(operation: Operation, desired: ClusterJson, 
   // and an empty blacklist.
   const { [stopped.host]: _, ...switches } = changed.upgrade_overrides_by_fe;
   const { [stopped.host]: __, ...blacklists } = changed.blacklists_by_fe ?? {};
+  const { [stopped.host]: ___, ...leaderWritesImages } = changed.leader_writes_images_by_fe ?? {};
   const answers = withoutErrorAnswer(changed.node_answers, nodeKey(stopped.host, stopped.service));
   return {
     ...changed,
     node_answers: answers,
     upgrade_overrides_by_fe: switches,
+    leader_writes_images_by_fe: leaderWritesImages,
     ...(changed.blacklists_by_fe !== undefined && { blacklists_by_fe: blacklists }),
   };
 }

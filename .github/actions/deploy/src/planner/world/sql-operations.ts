@@ -16,6 +16,7 @@ import { withBlacklistEntry } from './nodes/blacklists.ts';
 import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './nodes/status-rows.ts';
 import { withRaisedVersions } from './recovery/recovery-facts.ts';
 import type { IdCounter, LaggingPartition } from './recovery/recovery-types.ts';
+import { withWriterOfNewImage } from './releases/simulated-writers.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { BlacklistEntry, World } from './world.ts';
 
@@ -136,6 +137,12 @@ const sqlOperations = {
       return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
     },
   }),
+  /** Sets `checkpoint_only_on_leader` on all running FEs. The value of the FE that leads decides. */
+  setImageWriter: kind<{ readonly only_leader: boolean }>({
+    nameInErrors: 'choosing the FE that writes metadata images',
+    worldAfter: (world, { only_leader }) => withImageSetting(world, only_leader, Number.POSITIVE_INFINITY),
+    statesIfCutOff: (world, { only_leader }) => [withImageSetting(world, only_leader, 1)],
+  }),
   /** Gives partitions the versions that the BEs have. Only while the FE takes no writes. */
   raiseVersions: kind<{ readonly partitions: readonly LaggingPartition[] }>({
     nameInErrors: 'raising the versions of partitions',
@@ -149,13 +156,16 @@ const sqlOperations = {
     nameInErrors: 'raising the AUTO_INCREMENT counters',
     worldAfter: world => world,
   }),
-  /** The leader writes its metadata to an image file and sends it to the other FEs. */
+  /** The leader has one FE write the metadata to an image file, and hands that to all FEs. */
   createImage: kind<{ readonly phase: MetadataCheckpointPhase }>({
     nameInErrors: 'writing the metadata as an image',
     worldAfter: world =>
       (world.cluster.known ? world.cluster.value.frontends : [])
         .filter(row => row.alive)
-        .reduce((at, row) => updateMachine(at, row.host, machine => updateFeData(machine, withNewImage)), world),
+        .reduce(
+          (at, row) => updateMachine(at, row.host, machine => updateFeData(machine, withNewImage)),
+          withWriterOfNewImage(world),
+        ),
   }),
 };
 
@@ -240,6 +250,17 @@ const withSwitches = (world: World, addresses: readonly string[], switches: Sett
     ...Object.fromEntries(addresses.map(address => [address, switches])),
   },
 });
+
+/** Returns the world in which the first `count` FEs that have the setting have this value. */
+function withImageSetting(world: World, value: boolean, count: number): World {
+  const changed = Object.keys(world.leader_writes_images_by_fe ?? {})
+    .slice(0, count)
+    .map(address => [address, value]);
+  return {
+    ...world,
+    leader_writes_images_by_fe: { ...world.leader_writes_images_by_fe, ...Object.fromEntries(changed) },
+  };
+}
 
 const withNewImage = (fe: FeData): FeData => ({
   ...fe,

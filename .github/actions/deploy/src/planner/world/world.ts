@@ -12,6 +12,7 @@ import type { LoadFacts } from './loads/load-jobs.ts';
 import type { Container, ObservedMachine } from './machines/observed-machine.ts';
 import type { ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
 import type { RecoveryFacts } from './recovery/recovery-types.ts';
+import type { MetadataWriters } from './releases/simulated-writers.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replicas/replica-map.ts';
 
@@ -60,6 +61,13 @@ export interface World {
   readonly node_answers: Readonly<Record<string, NodeAnswer>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
   readonly upgrade_overrides_by_fe: Readonly<Record<string, SettingsOverriddenForUpgrade>>;
+  /** `checkpoint_only_on_leader` of each FE that answers and has that setting. Observed only during a release change. */
+  readonly leader_writes_images_by_fe?: Readonly<Record<string, boolean>>;
+  /**
+   * The releases that have written the metadata in a simulation. No observation has them, because StarRocks does not
+   * record them. So only the proof may read them, and no rule.
+   */
+  readonly simulated_writers?: MetadataWriters;
   /** The BE and compute node blacklist of each FE that answers, by the FE's address. Absent if none was read. */
   readonly blacklists_by_fe?: Readonly<Record<string, KnownOrUnknown<readonly BlacklistEntry[]>>>;
   /** Set if the StarRocks user lacks the privilege BLACKLIST, so that the FEs' blacklists could not be read. */

@@ -5,7 +5,7 @@ import { renameHostSql } from '../../planner/world/nodes/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import { IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/nodes/status-rows.ts';
 import { operationText } from '../../planner/world/operation.ts';
-import { areUpgradeSettingsEqual } from '../../planner/world/releases/upgrade-overrides.ts';
+import { areUpgradeSettingsEqual, IMAGE_WRITER_SETTING } from '../../planner/world/releases/upgrade-overrides.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
 import {
   checkSqlAddress,
@@ -21,7 +21,7 @@ import { LEADER_ELECTION_RETRY_POLICY, RETRY_SENTINEL, type RetryPolicy, withRet
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './session/rows.ts';
 import { SqlFailure, type SqlFailureKind } from './session/sql-failure.ts';
 import { changesClusterMetadata, metadataStatementHandlerFor } from './settings/metadata-statements.ts';
-import { readUpgradeSettings } from './settings/read-settings.ts';
+import { readLeaderWritesImages, readUpgradeSettings } from './settings/read-settings.ts';
 import { setVersionStatement } from './tablets/metadata-gap.ts';
 
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
@@ -96,6 +96,13 @@ async function sendStatement(
       // (observed). The values are later read from each FE.
       for (const text of sqlToSetUpgradeSettings(statement.switches)) await queryIgnoring(sql, text, 'partly');
       return;
+    case 'setImageWriter':
+      await queryIgnoring(
+        sql,
+        `ADMIN SET FRONTEND CONFIG ("${IMAGE_WRITER_SETTING}" = "${statement.only_leader}")`,
+        'partly',
+      );
+      return;
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
       return;
@@ -143,6 +150,8 @@ async function isDone(
       // This FE's values do not show whether the other FEs have them, so the statement must have been sent at least
       // once.
       return accepted && areUpgradeSettingsEqual(await readUpgradeSettings(sql), statement.switches);
+    case 'setImageWriter':
+      return accepted && (await readLeaderWritesImages(sql)) === statement.only_leader;
     case 'createImage':
       // No SHOW statement confirms a new metadata image. The later operation that needs its files waits for them.
       return accepted;

@@ -35,10 +35,11 @@ import type { Operation } from '../../world/operation.ts';
 import { isMajorityLost, lostMajorityProblem } from '../../world/recovery/lost-majority.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { planProblem } from '../../world/refusal.ts';
+import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
-import { setRelease } from '../releases/release-refusals.ts';
 import { nodeNeedsVersionChange, pendingVersionChange, turnOf } from '../releases/release-turns.ts';
-import { isBalancingSuspended } from '../releases/upgrade.ts';
+import { isBalancingSuspended, restartWithDeclaredVersion } from '../releases/upgrade.ts';
+import { restartStep } from '../restarts/restart-strategies.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
 import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from '../step-builders.ts';
 import { waitUntil } from '../wait-limit.ts';
@@ -195,6 +196,9 @@ export function coldStartFollowersRule(view: ClusterView): PlannerDecision | nul
 }
 
 function coldStartSteps(view: ClusterView, node: FeNode): readonly Step[] {
+  const needsDeclaredRelease = turnOf(view, node) === 'change' && findStrandedFrontend(view, node) !== null;
+  if (needsDeclaredRelease) return [restartStep(node, restartWithDeclaredVersion(view), [], null)];
+
   // Start with the old release: a cold start and a new release together would leave no way back.
   if (nodeNeedsVersionChange(view, node) || view.leavingFrontends.includes(node)) {
     return startWithOldContainerDefinition(view, node);

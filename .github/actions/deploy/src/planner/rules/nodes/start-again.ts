@@ -8,6 +8,7 @@ import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
 import { isDown } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import { stopProblem } from '../../world/refusal.ts';
+import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { findOverwrittenFiles } from '../../world/settings/overwritten-files.ts';
 import { asFailingPostponedChange, type PlannerDecision } from '../../world/step.ts';
 import { postponeChanges } from '../rule.ts';
@@ -39,6 +40,9 @@ export function whyNodeCouldNotStartAgain(
   if (missingMount !== undefined && missingMount.kind !== 'scratch') return missingMount;
 
   if (!isFrontend(node)) return findOlderCopy(node);
+
+  const stranded = container === 'same' ? findStrandedFrontend(view, node) : null;
+  if (stranded !== null) return stranded;
 
   const currentFinding = container === 'same' ? whyNodeDoesNotCount(view, node) : null;
   const finding = currentFinding?.check.frontendLoses === 'start' ? currentFinding : whyNodeCouldNotStart(view, node);

@@ -41,7 +41,7 @@ import {
 import type { Outsider } from '../../world/recovery/recovery-types.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../../world/refusal.ts';
-import { setRelease } from '../releases/release-refusals.ts';
+import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { isNewerThanDeclared } from '../releases/release-turns.ts';
 
 /** Returns the addresses that the person has given with `--lost`. */

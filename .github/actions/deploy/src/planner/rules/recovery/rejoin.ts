@@ -50,6 +50,7 @@ import { dataPathsOf } from '../../world/nodes/placement.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import type { Operation } from '../../world/operation.ts';
 import { placeOfNode, planProblem, type Refusal, startProblem } from '../../world/refusal.ts';
+import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { awaitsTabletReport } from '../../world/replicas/other-replicas.ts';
 import { allTabletGroups, countUnhealthyTablets } from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision } from '../../world/step.ts';
@@ -120,6 +121,11 @@ function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
   if (!isFrontend(node) && isComputeNode(node)) {
     return refuse('a compute node has only a cache', way`Restart it: ${command('restart', placeOfNode(node))}.`);
   }
+
+  // The leader would hand it the very metadata that it cannot load.
+  const stranded = isFrontend(node) && !isServing(node) ? findStrandedFrontend(view, node) : null;
+  if (stranded !== null) return refuse(stranded.why, stranded.advice);
+
   if (isRejoinUnderWay(view, node)) return [];
 
   if (node.machine === null) return refuse('its machine does not answer', adviceForAbsentMachine(node.host, view));

@@ -29,13 +29,19 @@ import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
+import {
+  newestReleaseEverRun,
+  obstacleToLoading,
+  setRelease,
+  whyReleaseCannotLoadMetadata,
+} from '../../world/releases/metadata-writer.ts';
+import { releaseAt } from '../../world/releases/running-release.ts';
 import type { VersionChange } from './release-turns.ts';
 import {
   isNewerThanDeclared,
   nodesOfOtherRelease,
   otherReleasesOf,
   pendingVersionChange,
-  releaseAt,
   rollsBackByRejoining,
 } from './release-turns.ts';
 
@@ -146,9 +152,6 @@ function keepRole({ row }: ClusterNode): RemedyPhrase {
   return phrase`write ${yamlLine('fe', isObserver ? 'observer' : 'follower')} at that host for now`;
 }
 
-export const setRelease = (release: string): RemedyPhrase =>
-  worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
-
 const stayOn = (release: string): Advice => way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
 
 /** Returns how an upgrade is rolled back that has left the cluster without a leader; null in any other cluster. */
@@ -189,6 +192,8 @@ function pathProblems(view: ClusterView): Refusal[] {
     ...unreadableDataObstacles(view),
     ...directChangeObstacles(view, 'fe', frontendsKeepingMetadata),
     ...directChangeObstacles(view, 'be', view.backends),
+    ...newerMetadataObstacles(view),
+    ...earlierReleaseObstacles(view, frontendsKeepingMetadata),
   ];
 
   const isFirstOfItsRelease = (obstacle: PathObstacle) =>
@@ -215,6 +220,29 @@ function directChangeObstacles(view: ClusterView, kind: 'fe' | 'be', nodes: read
     const rollBack = kind === 'fe' ? adviceToRollBackWithoutLeader(view) : null;
     return [{ fromRelease, why: obstacle.why, advice: anyOf(rollBack, obstacle.advice, stayOn(fromRelease)) }];
   });
+}
+
+/** Returns an obstacle if a newer FE has written the metadata in an unfinished upgrade, even under an older leader. */
+function newerMetadataObstacles(view: ClusterView): PathObstacle[] {
+  const unloadable = whyReleaseCannotLoadMetadata(view, view.desired.version);
+  if (unloadable === null) return [];
+
+  const { writer, why, obstacle } = unloadable;
+  const goOn = way`To go on with the upgrade, ${setRelease(writer)}, and ${DEPLOY}.`;
+  return [{ fromRelease: writer, why, advice: anyOf(goOn, obstacle.advice) }];
+}
+
+/** Returns an obstacle to the rollback of these FEs that comes from a release which the cluster ran before. */
+function earlierReleaseObstacles(view: ClusterView, frontends: readonly FeNode[]): PathObstacle[] {
+  const fromRelease = otherReleasesOf(view, frontends).at(-1);
+  const newestRelease = newestReleaseEverRun(view);
+  if (fromRelease === undefined || newestRelease === null || !isNewerThanDeclared(view, fromRelease)) return [];
+
+  const obstacle = obstacleToLoading(view, newestRelease, view.desired.version);
+  if (obstacle === null) return [];
+
+  const why = `the cluster has run ${newestRelease}, and ${obstacle.why}`;
+  return [{ fromRelease, why, advice: anyOf(obstacle.advice, stayOn(fromRelease)) }];
 }
 
 /** Returns an obstacle to a downgrade if BEs have written data that the older release cannot read, or may have. */

@@ -1,10 +1,10 @@
 import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
 import type { BeNode, ClusterNode, ClusterView, FeNode } from '../../world/cluster-view.ts';
-import { isFrontend, observedReleases } from '../../world/cluster-view.ts';
+import { isFrontend } from '../../world/cluster-view.ts';
 import { memoize } from '../../world/memoize.ts';
-import { isAnswering } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
+import { releaseAt } from '../../world/releases/running-release.ts';
 import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';
 
 /* Upgrades change BEs first, and downgrades change FEs first (StarRocks' documentation). */
@@ -15,12 +15,6 @@ export interface VersionChange {
   /** The running release that is furthest from the declared one. */
   readonly fromRelease: string;
 }
-
-/** The release that a node runs. The row of a silent node may show an older one, so its image tag comes first. */
-export const releaseAt = (node: ClusterNode): string | null => {
-  const { reported, tagged } = observedReleases(node);
-  return isAnswering(node) ? (reported ?? tagged) : (tagged ?? reported);
-};
 
 /**
  * Whether the node still runs another release than the declared one. False as soon as its container has the declared

@@ -20,6 +20,8 @@ import { isContainerRunning, isCrashLooping, isServing } from '../../world/nodes
 import type { Operation } from '../../world/operation.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem, stopProblem } from '../../world/refusal.ts';
+import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
+import { releaseAt } from '../../world/releases/running-release.ts';
 import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../../world/releases/upgrade-overrides.ts';
 import { countTabletsIn } from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
@@ -49,7 +51,6 @@ import {
   outageOfReleaseChange,
   pendingVersionChange,
   readsNewerJournal,
-  releaseAt,
   turnOf,
 } from './release-turns.ts';
 
@@ -197,7 +198,7 @@ export const saveBalancingSettingsRule: Rule = view => {
   const lacksJournalSetting = isSeriesRolledBack && !frontends.every(readsNewerJournal);
   if (!lacksSavedSettings && !lacksJournalSetting) return null;
 
-  const settings = savedSettings ?? view.world.upgrade_overrides_by_fe[view.rows?.leader ?? ''];
+  const settings = savedSettings ?? ownSettingsOfLeader(view);
   if (settings === undefined) return waitUntil(view, 'query', 'the leader reports its tablet balancing settings');
 
   const record = {
@@ -208,6 +209,17 @@ export const saveBalancingSettingsRule: Rule = view => {
   const steps = frontends.map(node => saveSettingsStep(node, 'they change during the release change', record));
   return runStepsDecisionOrNull('save the tablet balancing settings', steps);
 };
+
+/**
+ * Returns the leader's settings, for the time when none are saved. After an interrupted rollback, the leader still skips
+ * unknown journal entries because a run has told it to. If cluster.yaml asks for that too, a deploy sets it again.
+ */
+function ownSettingsOfLeader(view: ClusterView): SettingsOverriddenForUpgrade | undefined {
+  const settings = view.world.upgrade_overrides_by_fe[view.rows?.leader ?? ''];
+  if (settings === undefined || !view.frontends.some(readsNewerJournal)) return settings;
+
+  return { ...settings, metadata_ignore_unknown_operation_type: 'false' };
+}
 
 /** The record of a release change on an FE's machine. */
 type ReleaseChangeRecord = Pick<
@@ -324,18 +336,43 @@ export const restoreBalancingRule: Rule = view => {
 };
 
 export const restoreBalancingAfterReleaseChangeRule: Rule = view =>
-  isReleaseChanging(view) ? null : restoreBalancingRule(view);
+  isReleaseChanging(view) ? null : (restoreBalancingRule(view) ?? endSkippingAfterRollbackRule(view));
+
+/**
+ * An interrupted rollback restores balancing, but lets the FEs go on skipping unknown journal entries. If no release
+ * has to change afterwards, this rule saves the settings anew, so that `restoreBalancingRule` ends that too.
+ */
+const endSkippingAfterRollbackRule: Rule = view => {
+  const settings = ownSettingsOfLeader(view);
+  if (pendingVersionChange(view) !== null || settings === undefined) return null;
+
+  const record = { switches: settings, unhealthy_tablets_before: null, reads_newer_journal: true };
+  const steps = view.frontends
+    .filter(node => isSelectedAndReachable(node) && readsNewerJournal(node))
+    .filter(node => node.machine?.fe.state.settings_before_upgrade === null)
+    .map(node => saveSettingsStep(node, 'a rollback has left one of them changed', record));
+  return runStepsDecisionOrNull('save the tablet balancing settings', steps);
+};
 
 /**
  * Has the leader write a metadata image, from which a newer release starts if it cannot replay the journal. This
  * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
+ * An FE loads the last image to write the next. So in the rollback of an unfinished upgrade, the new image also proves
+ * that the old leader's release can still load the metadata.
  */
 export const checkpointMetadataBeforeReleaseChangeRule: Rule = view => {
   const changingFrontends = nodesOfOtherRelease(view, view.frontends);
-  if (changingFrontends.length === 0 || isReleaseChangePostponed(view)) return null;
+  if (changingFrontends.length === 0 || isReleaseChangePostponed(view) || isImageUselessOrImpossible(view)) return null;
 
   return writeAndAwaitImage(view, changingFrontends, 'before', 'before the first node changes its release');
 };
+
+/** An upgrade has had its image if an FE already runs the new release. A stranded FE fails to write one. */
+function isImageUselessOrImpossible(view: ClusterView): boolean {
+  const isUpgrade = pendingVersionChange(view)?.direction === 'upgrade';
+  const hasUpgradedFrontend = isUpgrade && view.frontends.some(node => releaseAt(node) === view.desired.version);
+  return hasUpgradedFrontend || view.frontends.some(node => findStrandedFrontend(view, node) !== null);
+}
 
 /**
  * Has the leader write a metadata image after a downgrade. The image replaces the journal entries of the newer release,
@@ -345,7 +382,12 @@ export const checkpointMetadataAfterDowngradeRule: Rule = view => {
   const hasDowngradeEnded = pendingVersionChange(view) === null && view.frontends.some(readsNewerJournal);
   if (!hasDowngradeEnded) return null;
 
-  return writeAndAwaitImage(view, view.frontends, 'after', 'every FE is back at the older release');
+  return writeAndAwaitImage(
+    view,
+    view.frontends,
+    'after',
+    'it replaces the journal entries that FEs were allowed to skip',
+  );
 };
 
 /** Positions in the result of `newestMetadataImages`. */

@@ -43,6 +43,25 @@ export interface FeData {
   readonly recovery?: RecoveryPhase;
   /** Absent if the machine knows this as the metadata with which the FE last ran. */
   readonly possibly_older_folders?: readonly PossiblyOlderFolder[];
+  /** The copies of this metadata that release changes have left beside it, the oldest first; absent without any. */
+  readonly metadata_copies?: readonly MetadataCopy[];
+  /** The newest release that the cluster has run, as a run has recorded it in this metadata after a rollback. */
+  readonly newest_release_run?: string;
+}
+
+/** A copy of an FE's metadata from the moment at which the FE left a release. */
+export interface MetadataCopy {
+  readonly release: string;
+  /** Journal id of the newest image in the copy; null if it has none. */
+  readonly image_journal_id: number | null;
+}
+
+/** While an FE's machine has this record, the FE starts with `checkpoint_only_on_leader`. */
+export interface ImageGuard {
+  /** The cluster's own value of that setting, which comes back after the release change. */
+  readonly own_setting: boolean;
+  /** A release that has written the metadata during this release change, or may have, and that some FE cannot load. */
+  readonly newer_writer?: string;
 }
 
 /**
@@ -93,9 +112,15 @@ export interface FeState {
   readonly unhealthy_tablets_before?: number;
   /** A downgrade is under way: the FE starts with the setting that lets it read the journal of a newer leader. */
   readonly reads_newer_journal?: true;
+  /** Absent unless the FEs run different releases, or are about to. */
+  readonly image_guard?: ImageGuard;
   /** The settings that the FE has logged as changed since its start; absent if its start script keeps no such list. */
   readonly changed_settings?: readonly string[];
 }
+
+/** Whether a release change has overridden settings of this FE, and has not restored them yet. */
+export const hasUpgradeOverrides = (state: FeState): boolean =>
+  state.settings_before_upgrade != null || state.reads_newer_journal === true || state.image_guard !== undefined;
 
 /** The state of a BE's storage folders. `storage` is `partial` if only some of them have a cluster id. */
 export interface BeData {

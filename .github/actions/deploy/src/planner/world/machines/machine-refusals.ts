@@ -77,6 +77,8 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'pull':
     case 'writeState':
     case 'writeSwitches':
+    case 'writeImageGuard':
+    case 'writeNewestRelease':
     case 'writeUncompared':
     case 'writeLoads':
     case 'writeDrain':

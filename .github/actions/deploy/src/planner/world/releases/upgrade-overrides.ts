@@ -15,3 +15,6 @@ export type SettingsOverriddenForUpgrade = Readonly<Record<(typeof UPGRADE_SETTI
 
 export const areUpgradeSettingsEqual = (a: SettingsOverriddenForUpgrade, b: SettingsOverriddenForUpgrade): boolean =>
   UPGRADE_SETTING_NAMES.every(key => a[key] === b[key]);
+
+/** With this setting, the leader writes each image of the metadata itself. It is on while the FEs' releases differ. */
+export const IMAGE_WRITER_SETTING = 'checkpoint_only_on_leader';

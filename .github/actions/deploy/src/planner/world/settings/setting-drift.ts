@@ -13,8 +13,9 @@ import {
   observedReleases,
   readOnlyView,
 } from '../cluster-view.ts';
+import { hasUpgradeOverrides } from '../disks/node-data.ts';
 import { countNodesByNoun, nodeNounOf } from '../nodes/placement.ts';
-import { UPGRADE_SETTING_NAMES } from '../releases/upgrade-overrides.ts';
+import { IMAGE_WRITER_SETTING, UPGRADE_SETTING_NAMES } from '../releases/upgrade-overrides.ts';
 import { defaultReplicasOn } from '../replicas/replica-counts.ts';
 import { findNodeContainer, type SettingDrift, type World } from '../world.ts';
 import type { ConfTexts, RunningSetting } from './conf-sources.ts';
@@ -129,10 +130,8 @@ export function findSettingDrift(
   const v = readOnlyView(desired, world);
   const isForAll = sameOnAllFrontendsPredicate(desired, texts.declaredText);
   // While the release changes, a deploy overrides these settings on purpose.
-  const isHeld = v.frontends.some(
-    ({ machine }) => machine?.fe.state.settings_before_upgrade != null || machine?.fe.state.reads_newer_journal,
-  );
-  const held: readonly string[] = isHeld ? UPGRADE_SETTING_NAMES : [];
+  const isHeld = v.frontends.some(({ machine }) => machine !== null && hasUpgradeOverrides(machine.fe.state));
+  const held: readonly string[] = isHeld ? [...UPGRADE_SETTING_NAMES, IMAGE_WRITER_SETTING] : [];
   const found = [...v.frontends, ...v.backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
     const shown = running[node.key];
     if (node.container === null) return [];

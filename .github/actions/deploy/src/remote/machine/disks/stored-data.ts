@@ -14,6 +14,7 @@ import {
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,
 } from '../../../planner/world/releases/upgrade-overrides.ts';
+import { parseImageGuard, parseReleaseHistory } from '../releases/release-records.ts';
 import { splitIntoLineGroups } from '../session/command-output.ts';
 
 /** @param clock the machine's time, in seconds */
@@ -23,11 +24,14 @@ export function parseFeData(text: string, clock: number): FeData {
   const recovery = RECOVERY_PHASES.find(phase => phase === value('recovery'));
   const uncompared = [...text.matchAll(/^uncompared (\S+)$/gm)].flatMap(match => match[1] ?? []);
   const [, bytes, written] = /^last-image (\d+) (\d+)$/m.exec(text) ?? [];
+  const image_journal_id = value('image') === null ? null : Number(value('image'));
+  const cluster_id = /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null;
   return {
     metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
-    image_journal_id: value('image') === null ? null : Number(value('image')),
+    image_journal_id,
     ...(bytes !== undefined && { image_file: { bytes: Number(bytes), age_seconds: clock - Number(written) } }),
-    cluster_id: /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null,
+    cluster_id,
+    ...parseReleaseHistory(text, { cluster_id, image_journal_id }),
     ...(/^version runMode=shared_data$/m.test(text) && {
       shared_data: true,
       storage_image_journal_id: value('storage-image') === null ? null : Number(value('storage-image')),
@@ -46,6 +50,7 @@ export function parseFeData(text: string, clock: number): FeData {
       settings_before_upgrade: switchesOf(text),
       ...unhealthyOf(text),
       ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),
+      ...parseImageGuard(text),
       ...(changed !== null && { changed_settings: changed.match(/\w+/g) ?? [] }),
     },
   };

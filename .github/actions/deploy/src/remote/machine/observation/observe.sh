@@ -293,6 +293,16 @@ add_stamps() {
   fact_text="${fact_text}age $1$line_end$line,$stamp$line_end"
 }
 
+# add_metadata_copies META: adds to `fact_text` the time and release, the cluster and the newest image of each copy beside it
+add_metadata_copies() {
+  for copy in "$1".copy-*; do
+    [ -d "$copy" ] || continue
+    fact_text="${fact_text}copy-name ${copy##*.copy-}$line_end"
+    add_lines "$copy/image/VERSION" copy-version
+    add_newest_image copy-image "$copy"/image/image.[0-9]* "$copy"/image/v2/image.[0-9]*
+  done
+}
+
 # describe_fe META STATE COPY: sets `fact_text`. Metadata is whole only with its role, its version and a journal.
 describe_fe() {
   fact_text="meta empty$line_end"
@@ -311,10 +321,14 @@ describe_fe() {
   add_lines "$1/image/ROLE" role
   add_lines "$1/image/VERSION" version
   add_lines "$1/image/starrocks-ha.recovery" recovery
+  add_lines "$1/image/starrocks-ha.release" ran
+  add_metadata_copies "$1"
   for record in member joining founding refused changed-settings; do
     if remembers "$2" "$3" "$record"; then fact_text="$fact_text$record $line$line_end"; fi
   done
   add_lines "$2/switches" switch
+  [ ! -e "$2/image-guard" ] || fact_text="${fact_text}guarded$line_end"
+  add_lines "$2/image-guard" guard
   add_lines "$2/uncompared" uncompared
   add_lines "$2/loads" loads
   add_lines "$2/peers" peer

@@ -21,6 +21,25 @@ do_writeSwitches() {
   fi
 }
 
+# writeImageGuard [LINE...]: without a line, removes the file. fe-entrypoint.sh obeys it, also after a loss of power.
+do_writeImageGuard() {
+  file=$dir/state/fe/image-guard
+  if [ $# -eq 0 ]; then
+    rm -f "$file" || die "$file cannot be removed"
+  else
+    ! is_empty "$dir/state/fe" || record_own "$dir/state/fe/"
+    { printf '%s\n' "$@" | put "$file" && sync "$file" "$dir/state/fe"; } || die "$file cannot be written"
+  fi
+}
+
+# writeNewestRelease META LINE...: the record is a part of the metadata, so an older copy does not have it
+do_writeNewestRelease() {
+  file=$1/image/starrocks-ha.release
+  [ -s "$1/image/ROLE" ] || die "$1 holds no metadata"
+  shift
+  printf '%s\n' "$@" | put "$file" || die "$file cannot be written"
+}
+
 # writeDrain STATE [TABLETS]: without a number, removes the file
 do_writeDrain() {
   if [ $# -eq 1 ]; then

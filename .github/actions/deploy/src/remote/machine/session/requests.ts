@@ -21,6 +21,7 @@ import leaveDataScript from '../disks/leave-data.sh';
 import moveDataScript from '../disks/move-data.sh';
 import rebootScript from '../machines/reboot.sh';
 import adoptScript from '../nodes/adopt.sh';
+import { imageGuardLines, newestReleaseLines } from '../releases/release-records.ts';
 import liveScript from '../settings/live.sh';
 import { NodeSecrets, type SecretsFile } from '../settings/node-secrets.ts';
 import notesScript from './notes.sh';
@@ -109,6 +110,8 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     ...(unhealthy_tablets_before === null ? [] : [`unhealthy ${unhealthy_tablets_before}`]),
     ...(reads_newer_journal ? ['reads_newer true'] : []),
   ],
+  writeImageGuard: ({ guard }) => (guard === null ? [] : imageGuardLines(guard)),
+  writeNewestRelease: ({ release }, host) => [feFolderOnHost(host, 'meta'), ...newestReleaseLines(release)],
   writeDrain: ({ service, tablet_count }, host) => [
     serviceStateFolder(host, service),
     ...(tablet_count === null ? [] : [String(tablet_count)]),

@@ -1,5 +1,6 @@
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { hasUpgradeOverrides } from '../../../planner/world/disks/node-data.ts';
 import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/nodes/placement.ts';
 import type { RunningSettings } from '../../../planner/world/settings/setting-drift.ts';
 import type { World } from '../../../planner/world/world.ts';
@@ -7,10 +8,13 @@ import { queryFeOrFailureReason, queryFeOrNull } from '../cluster-state.ts';
 import {
   readBeSettings,
   readFeSettings,
+  readLeaderWritesImages,
   readMutableBeSettings,
   readUpgradeSettings,
 } from '../settings/read-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
+
+export const NO_UPGRADE_OVERRIDES = { upgrade_overrides_by_fe: {}, leader_writes_images_by_fe: {} };
 
 /** Reads the settings with which the nodes run. */
 export class LiveSettings {
@@ -24,7 +28,9 @@ export class LiveSettings {
    * Reads from each FE that answers the settings that an upgrade changes temporarily, such as tablet balancing. Reads
    * nothing unless a node runs another image than the declared one, or a version change is unfinished.
    */
-  async switches(machines: World['hosts']): Promise<World['upgrade_overrides_by_fe']> {
+  async switches(
+    machines: World['hosts'],
+  ): Promise<Pick<World, 'upgrade_overrides_by_fe' | 'leader_writes_images_by_fe'>> {
     const changing = this.#access.desired.hosts.some(host => {
       const answer = machines[host.address];
       if (answer?.known !== true) return false;
@@ -33,18 +39,32 @@ export class LiveSettings {
       const isOther = containers.some(
         ({ service, image }) => !isProxyOrMonitoringService(service) && images.get(service) !== image,
       );
-      return fe.state.settings_before_upgrade != null || fe.state.reads_newer_journal === true || isOther;
+      return hasUpgradeOverrides(fe.state) || isOther;
     });
-    if (!changing) return {};
+    if (!changing) return NO_UPGRADE_OVERRIDES;
+
     const asks = this.#access
       .frontends()
       .filter(({ address }) => this.#access.mayAnswer(machines, address, 'starrocks-fe'));
-    const found = await Promise.all(
-      asks.map(
-        async ask => [ask.address, await queryFeOrNull(ask, this.#access.options, readUpgradeSettings)] as const,
+    const answers = await Promise.all(
+      asks.map(ask =>
+        queryFeOrNull(ask, this.#access.options, async sql => ({
+          address: ask.address,
+          overrides: await readUpgradeSettings(sql),
+          leaderWritesImages: await readLeaderWritesImages(sql),
+        })),
       ),
     );
-    return Object.fromEntries(found.flatMap(([address, value]) => (value === null ? [] : [[address, value]])));
+
+    const found = answers.filter(answer => answer !== null);
+    return {
+      upgrade_overrides_by_fe: Object.fromEntries(found.map(({ address, overrides }) => [address, overrides])),
+      leader_writes_images_by_fe: Object.fromEntries(
+        found.flatMap(({ address, leaderWritesImages }) =>
+          leaderWritesImages === null ? [] : [[address, leaderWritesImages]],
+        ),
+      ),
+    };
   }
 
   /**

@@ -1,6 +1,7 @@
 import { DeployError } from '../../../base/error.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import {
+  IMAGE_WRITER_SETTING,
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,
 } from '../../../planner/world/releases/upgrade-overrides.ts';
@@ -94,6 +95,12 @@ export async function readUpgradeSettings(sql: SqlConnection): Promise<SettingsO
     return [key, value] as const;
   });
   return Object.fromEntries(found) as SettingsOverriddenForUpgrade;
+}
+
+/** Reads whether this FE, as the leader, writes each image itself; null if its release lacks that setting. */
+export async function readLeaderWritesImages(sql: SqlConnection): Promise<boolean | null> {
+  const value = (await readFeSettingsLike(sql, IMAGE_WRITER_SETTING)).get(IMAGE_WRITER_SETTING);
+  return value === undefined ? null : value === 'true';
 }
 
 /** Returns the FE settings whose names match one of these patterns, which are constants of this program. */
