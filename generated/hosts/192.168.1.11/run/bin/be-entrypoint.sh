@@ -300,6 +300,8 @@ keep_console() { # keep_console FILE
 run() { # run be|cn
   local console keeper node tries=50 code=0
   log_to_files_too || say "$1.INFO and $1.WARNING are not written: only the container has the log"
+  # A restarted container keeps this file and repeats its process ids, which older start scripts take for a running node.
+  rm -f "$ROOT/be/bin/$1.pid" 2>/dev/null || true
   exec {console}> >(keep_console "$ROOT/be/log/$1.out")
   keeper=$!
   "$ROOT/be/bin/start_$1.sh" --logconsole </dev/null > >(exec tee -p "/dev/fd/$console") 2>&1 {console}>&- &

@@ -353,19 +353,27 @@ note_changed_settings() {
 start() { # start [--helper LIST]
   local log=$ROOT/fe/log/fe.log old fe mirror code=0
   old=$(wc -c 2>/dev/null <"$log") || old=0
+  # Up to 3.3.3, --logconsole adds this line to fe.conf, and the log files stay empty. Without it, the JVM prints to fe.out.
+  local console=(--logconsole) out=$ROOT/fe/log/fe.out old_out out_mirror=()
+  if grep -qs 'sys_log_to_console = true' "$ROOT/fe/bin/start_fe.sh"; then console=(); fi
+  old_out=$(wc -c 2>/dev/null <"$out") || old_out=0
+  # A restarted container keeps this file and repeats its process ids, which older start scripts take for a running FE.
+  rm -f "$ROOT/fe/bin/fe.pid" 2>/dev/null || true
   watch_until_ready </dev/null &
-  "$ROOT/fe/bin/start_fe.sh" --logconsole --host_type IP "$@" </dev/null &
+  "$ROOT/fe/bin/start_fe.sh" "${console[@]}" --host_type IP "$@" </dev/null &
   fe=$!
   trap 'kill -TERM "$fe" 2>/dev/null || true' TERM INT
   tail --pid="$fe" -s 0.2 -c "+$((old + 1))" -F "$log" 2>/dev/null &
   mirror=$!
+  if ((${#console[@]} == 0)); then
+    tail --pid="$fe" -s 0.2 -c "+$((old_out + 1))" -F "$out" 2>/dev/null &
+    out_mirror=("$!")
+  fi
   tail --pid="$fe" -s 0.2 -c "+$((old + 1))" -F "$log" 2>/dev/null | note_changed_settings &
   # A signal interrupts `wait` while the FE is still shutting down, so wait again.
-  while kill -0 "$fe" 2>/dev/null; do
-    code=0
-    wait "$fe" || code=$?
-  done
-  wait "$mirror" || true
+  while kill -0 "$fe" 2>/dev/null; do wait "$fe" || true; done
+  wait "$fe" 2>/dev/null || code=$?
+  wait "$mirror" "${out_mirror[@]}" || true
   exit "$code"
 }
 
