@@ -68,6 +68,7 @@ export const DIAGNOSTIC_TITLES = {
   W_FOLLOWERS_MANY: 'More than seven followers',
   W_REPLICATION_HOSTS: 'More replicas than machines with a BE',
   W_MAX_UNAVAILABLE: 'No labels for max_unavailable',
+  W_VERSION_UNKNOWN: 'Version newer than this program',
   W_VERSION_UNTRIED: 'Version not tried',
   W_IMAGE_SERVICE: 'Image of another service',
   W_IMAGE_VERSION: 'Image of another version',

@@ -111,6 +111,10 @@ function bySeries<Of>(groups: Groups<Of>, entries: (of: Of) => (readonly [string
 export const isMutableSetting = (node: FeOrBe, name: string, release: string): boolean =>
   mutableBySeries[node].get(seriesOf(release))?.has(name) === true;
 
+/** Whether the table has the series of this release. Without that, every setting needs a restart. */
+export const knowsLiveSettings = (release: string): boolean =>
+  Object.values(mutableBySeries).every(settings => settings.has(seriesOf(release)));
+
 /** Returns the names of all settings that a running node of this release accepts. */
 export const mutableSettings = (node: FeOrBe, release: string): string[] => [
   ...(mutableBySeries[node].get(seriesOf(release))?.keys() ?? []),

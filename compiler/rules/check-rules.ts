@@ -30,6 +30,7 @@ import {
   checkReplication,
   checkServices,
 } from './topology.ts';
+import { checkSeriesIsKnown } from './unknown-series.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 import { checkValueCharacters } from './value-characters.ts';
 import { checkVariableValues } from './variable-values.ts';
@@ -50,6 +51,7 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
   checkAcceptedWarnings,
   checkProxy,
   checkVersion,
+  checkSeriesIsKnown,
   checkImages,
   checkPassword,
   checkServices,

@@ -822,6 +822,10 @@ warnings:
     W_VARIABLE:
       means: "A name or SQL mode under `variables` is misspelt, or is a key of `fe.conf` or `be.conf`."
       do: "Write the suggested name, or move the line to `fe_conf` or `be_conf`."
+    W_VERSION_UNKNOWN:
+      means: "The release belongs to a series that is newer than this program. A deploy assumes that it has no way back, and restarts nodes for every changed setting."
+      do: "Update this program."
+
     W_VERSION_UNTRIED:
       means: "The release is older than the oldest tested one."
       do: "Use a newer one for a new cluster."

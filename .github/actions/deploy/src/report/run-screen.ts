@@ -1,6 +1,6 @@
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
+import { metadataObstacle } from '#compiler/releases/upgrade-path.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
@@ -274,8 +274,11 @@ export function confirmationQuestion(report: RunReport): string {
   const question = report.question ?? VERB_DESCRIPTIONS[mode].confirmationQuestion ?? 'Go on?';
   if (stopsWholeCluster(report))
     return `This switches the WHOLE cluster ${cluster} off: no query and no load until ${quoteCommand('start')}. Go on?`;
-  if (from !== undefined && downgradeWarning(from, version) !== null)
-    return `${from} cannot read the metadata afterwards. Upgrade without a rollback?`;
+  const rollbackObstacle = from === undefined ? null : metadataObstacle(version, from);
+  if (rollbackObstacle !== null) {
+    const isAssumed = rollbackObstacle.consent !== undefined;
+    return `${from} ${isAssumed ? 'may be unable to' : 'cannot'} read the metadata afterwards. Upgrade without a rollback?`;
+  }
   const isOut = report.waves.some(({ impact }) => impact !== null && isOutage(impact));
   return isOut ? `Clients cannot use the cluster meanwhile. ${question}` : question;
 }

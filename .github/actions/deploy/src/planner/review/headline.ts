@@ -26,6 +26,7 @@ import type { World } from '../world/world.ts';
 import type { DeploySettingChange } from './config-changes.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { replicaDangers } from './replica-dangers.ts';
+import { unknownReleaseDangers } from './unknown-release.ts';
 
 const SHOWN = 3;
 
@@ -149,7 +150,7 @@ export function rolloutDangers(
     ...recoveryDangers(world, steps),
     ...(steps.some(({ action }) => action === 'found') ? secondClusterDangers(world) : []),
     ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? seriesChange(v) : noWayBack),
-    ...(progress === 'planned' ? objectStorageDangers(v, steps) : []),
+    ...(progress === 'planned' ? [...unknownReleaseDangers(v, steps), ...objectStorageDangers(v, steps)] : []),
     ...lostSettings(v, steps),
     ...replicaDangers(v, steps),
   ];

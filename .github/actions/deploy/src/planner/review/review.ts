@@ -31,6 +31,7 @@ import { describeRemovedHosts, planHeadline, rolloutDangers } from './headline.t
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { otherLeaderWarning } from './other-leader.ts';
 import { removedDisksWarning, withRemovedDisksEmpty } from './removed-disks.ts';
+import { unknownSeriesWarning } from './unknown-release.ts';
 
 /** The healthy cluster that `base` declares, with the founding FE as leader. */
 function healthyWorldOf(base: ClusterJson): World {
@@ -221,6 +222,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
         : []),
       ...dangers(waves, hosts),
       ...rolloutDangers(head, world, plan.waves),
+      ...unknownSeriesWarning(head, world, steps),
     ],
     problems,
     postponed,
