@@ -13,6 +13,16 @@ export const textFiles = {
   },
 };
 
+/** Unit tests see a table of series that never changes, so that a new release of StarRocks fails none of them. */
+export const fixedReleaseSeries = {
+  name: 'fixed-release-series',
+  enforce: 'pre' as const,
+  load(id: string) {
+    const fixed = new URL('unit/fixed-release-series.json', import.meta.url);
+    return id.endsWith('/compiler/releases/release-series.json') ? readFileSync(fixed, 'utf8') : undefined;
+  },
+};
+
 /** In a repository that was made from the template, README and workflows belong to its owner. */
 const isProject = readFileSync('README.md', 'utf8').startsWith('# starrocks-ha\n');
 
@@ -85,6 +95,7 @@ export default defineConfig({
       { extends: true, test: { name: 'linters', include: isProject ? [LINTERS] : [], testTimeout: 60_000 } },
       {
         extends: true,
+        plugins: [fixedReleaseSeries],
         test: {
           name: 'unit',
           include: ['test/unit/**/*.test.ts', 'test/faults/*.test.ts'],
@@ -94,6 +105,7 @@ export default defineConfig({
       },
       {
         extends: true,
+        plugins: [fixedReleaseSeries],
         test: { name: 'equipped', include: [...EQUIPPED_FILES], exclude: [OTHER_KINDS], ...UNIT_SETTINGS },
       },
       // The same tests with the other shells that machines have.

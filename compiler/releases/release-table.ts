@@ -3,8 +3,10 @@
  * (deployment/upgrade.md, deployment/downgrade.md) and its source. test/docs/new-release.md says how to add a release.
  */
 
+import knownSeries from './release-series.json' with { type: 'json' };
+
 /** A minor release with all its patches. */
-interface ReleaseSeries {
+export interface ReleaseSeries {
   readonly name: string;
   readonly newestPatch: string;
   /** Day of the newest patch, ISO 8601. */
@@ -21,18 +23,7 @@ interface ReleaseSeries {
 /**
  * All known minor versions of StarRocks. The order is from old to new, and upgrades must follow it without skipping.
  */
-export const RELEASE_SERIES: readonly ReleaseSeries[] = [
-  { name: '2.5', newestPatch: '2.5.22', newestPatchDate: '2024-06-20', maintained: false, javaVersion: 11 },
-  { name: '3.0', newestPatch: '3.0.9', newestPatchDate: '2024-01-02', maintained: false, javaVersion: 11 },
-  { name: '3.1', newestPatch: '3.1.17', newestPatchDate: '2025-01-03', maintained: false, javaVersion: 11 },
-  { name: '3.2', newestPatch: '3.2.16', newestPatchDate: '2025-04-30', maintained: false, javaVersion: 11 },
-  { name: '3.3', newestPatch: '3.3.22', newestPatchDate: '2026-01-27', maintained: false, javaVersion: 11 },
-  { name: '3.4', newestPatch: '3.4.10', newestPatchDate: '2026-01-12', maintained: false, javaVersion: 11 },
-  { name: '3.5', newestPatch: '3.5.21', newestPatchDate: '2026-09-08', maintained: true, javaVersion: 17 },
-  { name: '4.0', newestPatch: '4.0.18', newestPatchDate: '2026-11-13', maintained: true, javaVersion: 17 },
-  { name: '4.1', newestPatch: '4.1.8', newestPatchDate: '2026-11-18', maintained: true, javaVersion: 17 },
-  { name: '4.2', newestPatch: '4.2.0', newestPatchDate: '2026-11-27', maintained: true, javaVersion: 21 },
-];
+export const RELEASE_SERIES: readonly ReleaseSeries[] = knownSeries;
 
 /** The release for a new cluster: its series has had several patches, and it can be downgraded. */
 export const RECOMMENDED_RELEASE = '4.1.8';

@@ -3,7 +3,7 @@
  * each test file that it names.
  */
 import { createVitest, type TestCase, type TestModule } from 'vitest/node';
-import { textFiles } from '../vitest.config.ts';
+import { fixedReleaseSeries, textFiles } from '../vitest.config.ts';
 import { patches } from './patch.ts';
 import { idWithout, snapshotPathOf, withoutRules } from './without-rules.ts';
 
@@ -35,7 +35,7 @@ const vitest = await createVitest(
       },
     },
   },
-  { plugins: [await withoutRules(wanted), textFiles] },
+  { plugins: [await withoutRules(wanted), textFiles, fixedReleaseSeries] },
 );
 const project = vitest.getRootProject();
 const specifications = wanted.flatMap(patch =>

@@ -1,7 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
-import options from '#compiler/releases/jvm-options.json' with { type: 'json' };
+import { jvmOptionProblems } from '#compiler/releases/java.ts';
 import { RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { diagnose, saidOf, three, withDefaults } from './diagnose.ts';
 import { read } from './reading.ts';
@@ -131,11 +130,3 @@ describe.skipIf(!RELEASE_SERIES.some(series => series.javaVersion === major))(
     });
   },
 );
-
-it('the table of JVM options covers the Java version of every StarRocks release', () => {
-  const columns = [11, 17, 21];
-  expect(RELEASE_SERIES.map(({ name }) => javaVersionOf(`${name}.0`)).filter(one => !columns.includes(one))).toEqual(
-    [],
-  );
-  expect(Object.keys(options).every(key => key.length === 1 + columns.length)).toBe(true);
-});

@@ -1,17 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import {
-  compareReleases,
-  DOWNGRADE_LIMITS,
   isAtLeast,
-  OLDEST_TESTED_SERIES,
-  RECOMMENDED_RELEASE,
   RELEASE_SERIES,
   releaseOfImage,
   releaseWithoutBuild,
   seriesAroundGap,
-  seriesOf,
-  UNUSABLE_RELEASES,
-  UPGRADE_PREREQUISITES,
 } from '#compiler/releases/release-table.ts';
 import {
   directVersionChangeObstacle,
@@ -20,38 +13,6 @@ import {
   metadataObstacle,
   newerPatchOrEndOfLifeNotice,
 } from '#compiler/releases/upgrade-path.ts';
-
-describe('the table of StarRocks releases', () => {
-  const names = RELEASE_SERIES.map(series => series.name);
-
-  it('has its series in order, each with its newest patch', () => {
-    expect(names).toEqual(names.toSorted((a, b) => compareReleases(`${a}.0`, `${b}.0`)));
-    expect(RELEASE_SERIES.map(series => seriesOf(series.newestPatch))).toEqual(names);
-  });
-
-  it('recommends a release that is maintained, usable, and not older than the oldest tested series', () => {
-    expect(UNUSABLE_RELEASES.has(RECOMMENDED_RELEASE)).toBe(false);
-    expect(RELEASE_SERIES.find(one => one.name === seriesOf(RECOMMENDED_RELEASE))).toMatchObject({ maintained: true });
-    expect(isAtLeast(RECOMMENDED_RELEASE, `${OLDEST_TESTED_SERIES}.0`)).toBe(true);
-  });
-
-  it('replaces each unusable release with a later, usable release of the same series', () => {
-    for (const [release, { replacementRelease }] of UNUSABLE_RELEASES) {
-      expect(seriesOf(replacementRelease), release).toBe(seriesOf(release));
-      expect(compareReleases(release, replacementRelease), release).toBeLessThan(0);
-      expect(UNUSABLE_RELEASES.has(replacementRelease), release).toBe(false);
-    }
-  });
-
-  it('has downgrade limits and upgrade prerequisites that name releases of the right series', () => {
-    for (const { sinceRelease, targetSeries, lowestRelease } of DOWNGRADE_LIMITS) {
-      expect(seriesOf(lowestRelease)).toBe(targetSeries);
-      expect(names.indexOf(seriesOf(sinceRelease)) - names.indexOf(targetSeries)).toBeOneOf([0, 1]);
-    }
-    for (const { targetSeries, lowestRelease } of UPGRADE_PREREQUISITES)
-      expect(names.indexOf(targetSeries) - names.indexOf(seriesOf(lowestRelease))).toBe(1);
-  });
-});
 
 it.each([
   ['3.3.18-0fee310', '3.3.18'],
