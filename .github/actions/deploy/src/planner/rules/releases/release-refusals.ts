@@ -14,7 +14,7 @@ import {
   yamlLine,
 } from '#compiler/health/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
-import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
+import { directVersionChangeObstacle, isOverruled } from '#compiler/releases/upgrade-path.ts';
 import { type ClusterNode, type ClusterView, type FeNode, frontendRoleDiffers } from '../../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
@@ -215,7 +215,7 @@ function pathProblems(view: ClusterView): Refusal[] {
 function directChangeObstacles(view: ClusterView, kind: 'fe' | 'be', nodes: readonly ClusterNode[]): PathObstacle[] {
   return otherReleasesOf(view, nodes).flatMap(fromRelease => {
     const obstacle = directVersionChangeObstacle(kind, fromRelease, view.desired.version);
-    if (obstacle === null) return [];
+    if (obstacle === null || isOverruled(obstacle, view.desired.accept_warnings)) return [];
 
     const rollBack = kind === 'fe' ? adviceToRollBackWithoutLeader(view) : null;
     return [{ fromRelease, why: obstacle.why, advice: anyOf(rollBack, obstacle.advice, stayOn(fromRelease)) }];
