@@ -1,9 +1,14 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import type { Plan } from '#deploy/planner/plan/plan.ts';
 import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import { SQL_STATEMENT_KINDS } from '#deploy/planner/world/sql-operations.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import type { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import type { FleetOperations } from '#deploy/run/converge-types.ts';
-import { recordingCommitFirst } from '#deploy/run/record-commit.ts';
+import { hostsWithReplaceableMarker, recordCommit, recordingCommitFirst } from '#deploy/run/record-commit.ts';
+import type { RunOptions } from '#deploy/run/run-state.ts';
 
 const eventsOf = (...operations: object[]) => eventsInPlan([], operations);
 
@@ -57,3 +62,58 @@ it('beside an activation, which records the commit itself, only the parts of a r
 
 it('parallel steps wait for one record', async () =>
   expect(await eventsOf({ kind: 'stop' }, { kind: 'stop' })).toEqual(['record', 'run', 'run']));
+
+describe('the markers that a run checks and writes', () => {
+  const hosts = [
+    { address: 'fe-1', fe: {} },
+    { address: 'fe-2', fe: {} },
+    { address: 'be-1', fe: null },
+    { address: 'be-2', fe: null },
+  ];
+  const scopeOf = (intent: string, chosen: string | null) =>
+    ({
+      desired: { cluster: { cluster: 'shop', hosts } },
+      request: { intent, hosts: chosen === null ? null : new Set([chosen]) },
+    }) as unknown as RunOptions;
+  const planOf = (host: string, kind: string) =>
+    ({ waves: [{ steps: [{ host, operations: [{ kind }] }] }] }) as unknown as Plan;
+
+  async function recordedHosts(scope: RunOptions, plan: Plan): Promise<string[]> {
+    const recorded: string[] = [];
+    const machines = {
+      lockedHosts: new Set(hosts.map(({ address }) => address)),
+      lostLocksError: async () => null,
+      open: async ({ address }: { address: string }) => ({ markDeploy: async () => recorded.push(address) }),
+    };
+    const observed = hosts.map(({ address }) => [address, knownValue({ last_deploy: { cluster: 'shop' } })]);
+    await recordCommit(
+      scope,
+      machines as unknown as ClusterMachines,
+      { hosts: Object.fromEntries(observed) } as World,
+      plan,
+    );
+    return recorded;
+  }
+
+  it('a live change of one BE checks the FE machines, on which it records its commit', async () => {
+    const scope = scopeOf('converge', 'be-1');
+    const plan = planOf('be-1', 'settle');
+    expect([...hostsWithReplaceableMarker(scope, plan)]).toEqual(['be-1', 'fe-1', 'fe-2']);
+    expect(await recordedHosts(scope, plan)).toEqual(['fe-1', 'fe-2']);
+  });
+
+  it('a step that the plan has not foreseen records the commit only on machines that were checked', async () => {
+    const plan = planOf('fe-2', 'activate');
+    expect([...hostsWithReplaceableMarker(scopeOf('converge', 'fe-2'), plan)]).toEqual(['fe-2']);
+    expect(await recordedHosts(scopeOf('converge', 'fe-2'), plan)).toEqual(['fe-2']);
+    expect(await recordedHosts(scopeOf('converge', null), plan)).toEqual(['fe-1', 'fe-2']);
+  });
+
+  it('a repair checks only the chosen machine, even if it keeps a note on an FE machine', () =>
+    expect([...hostsWithReplaceableMarker(scopeOf('restart', 'be-1'), planOf('fe-1', 'writeLoads'))]).toEqual([
+      'be-1',
+    ]));
+
+  it('a machine that leaves is checked too', () =>
+    expect([...hostsWithReplaceableMarker(scopeOf('converge', null), planOf('be-3', 'retire'))]).toContain('be-3'));
+});

@@ -16,6 +16,7 @@ import type { RunOptions } from '#deploy/run/run-state.ts';
 import { gitIn } from './git-in.ts';
 
 const HOST = '192.0.2.1';
+const OTHER = '192.0.2.2';
 const REFUSED = 'E_NOT_A_DESCENDANT';
 /** A line that changes cluster.json, and no file of the machine. */
 const POLICY = 'allow_outage: true';
@@ -67,13 +68,15 @@ const optionsOf = (mode: Verb) =>
   }) as RunOptions;
 
 const verdict = (mode: Verb = 'deploy'): Promise<string> =>
-  checkMarkers(optionsOf(mode), world).then(
+  checkMarkers(optionsOf(mode), world, { waves: [] }).then(
     () => 'accepted',
     error => (error instanceof DeployError ? error.problem.code : Promise.reject(error)),
   );
 
 const warnings = (): Promise<string[]> =>
-  undoneDeployWarnings(optionsOf('deploy'), world, { waves: [{ steps: [{ host: HOST }] }] } as unknown as Plan);
+  undoneDeployWarnings(optionsOf('deploy'), world, {
+    waves: [{ steps: [{ host: HOST, operations: [] }] }],
+  } as unknown as Plan);
 
 beforeEach(() => {
   top = mkdtempSync(join(tmpdir(), 'starrocks-ha-history-'));
@@ -150,6 +153,24 @@ describe.each(['this version', '0.8.0'])('after a deploy by %s', version => {
     cloneBranch('trunk');
     change(3, POLICY);
     expect(await verdict()).toBe('accepted');
+  });
+
+  it('a deploy for another machine is refused, and warned of, only if it would replace the marker of the FE', async () => {
+    deployBranch();
+    const options: RunOptions = {
+      ...optionsOf('deploy'),
+      request: { ...optionsOf('deploy').request, hosts: new Set([OTHER]) },
+    };
+    const planWith = (kind: string) =>
+      ({ waves: [{ steps: [{ host: OTHER, operations: [{ kind }] }] }] }) as unknown as Plan;
+
+    await expect(checkMarkers(options, world, planWith('settle'))).rejects.toMatchObject({
+      problem: { code: REFUSED, host: HOST },
+    });
+    expect(await undoneDeployWarnings(options, world, planWith('settle'))).toHaveLength(1);
+
+    await checkMarkers(options, world, planWith('activate'));
+    expect(await undoneDeployWarnings(options, world, planWith('activate'))).toEqual([]);
   });
 
   it('a reverted commit is refused, although the deployed cluster.json is in its past', async () => {

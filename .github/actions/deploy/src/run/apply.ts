@@ -73,7 +73,7 @@ export async function applyPlan(
 
   const isDeploy = request.intent === 'converge';
   const planned = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
-  const record = () => recordCommit(cluster, machines, world);
+  const record = () => recordCommit(options, machines, world, { waves });
   const recordingFleet = isDeploy ? recordingCommitFirst(fleet, record, planned) : fleet;
   const result = await converge(cluster, recordingFleet, repairedWorld, request, {
     approved: approval,

@@ -8,6 +8,7 @@ import { desiredStateDigest, unapprovedSteps } from '../planner/plan/approval.ts
 import { makeLockablePlan } from '../planner/plan/lockable-plan.ts';
 import { makePlan, type Plan } from '../planner/plan/plan.ts';
 import { provePlan } from '../planner/prove/prove.ts';
+import { SQL_RECONCILERS_BY_ACTION } from '../planner/world/by-sql/reconcilers.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import { hasFilesOfCluster } from '../planner/world/deployed-state.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
@@ -17,7 +18,7 @@ import { isShallowClone } from '../remote/repository/git-history.ts';
 import { assertSameRepoAndNewerCommit, describeUnmergedDeploy } from '../remote/repository/provenance.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import { outdatedApprovalProblem, unapprovedStepsProblem } from './approval.ts';
-import { requestedHosts } from './chosen-hosts.ts';
+import { hostsWithReplaceableMarker, hostsWrittenByPlan } from './record-commit.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
 
@@ -27,17 +28,12 @@ import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
  */
 export async function checkLastDeployAndPlan(options: RunOptions, world: World): Promise<Plan> {
   const plan = makeLockablePlan(options.desired.cluster, world, options.request);
-  const request = changesWholeCluster(plan) ? { ...options.request, hosts: null } : options.request;
-  await checkMarkers({ ...options, request }, world);
+  await checkMarkers(options, world, plan);
   return plan;
 }
 
-/** Such a step applies a part of cluster.yaml that no machine has in its files, whatever `--hosts` has chosen. */
-const changesWholeCluster = ({ waves }: Plan): boolean =>
-  waves.some(({ steps }) => steps.some(({ action }) => ['variables', 'volume', 'password', 'user'].includes(action)));
-
 /** @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT */
-export async function checkMarkers(options: RunOptions, world: World): Promise<void> {
+export async function checkMarkers(options: RunOptions, world: World, plan: Pick<Plan, 'waves'>): Promise<void> {
   const { desired, cloneFolder, provenance, mode } = options;
   const history = new DeployedHistory(options.generatedFolder);
   let headCommit: Promise<string | null> | undefined;
@@ -46,7 +42,7 @@ export async function checkMarkers(options: RunOptions, world: World): Promise<v
     return headCommit;
   };
 
-  for (const { address } of requestedHosts(options)) {
+  for (const address of hostsWithReplaceableMarker(options, plan)) {
     const answer = world.hosts[address];
     if (answer?.known !== true || answer.value.last_deploy?.cluster !== desired.cluster.cluster) continue;
 
@@ -65,14 +61,20 @@ export async function checkMarkers(options: RunOptions, world: World): Promise<v
   }
 }
 
+/** SQL that concerns no single node applies a part of cluster.yaml that no machine has in its files. */
+const changesWholeCluster = ({ waves }: Plan): boolean =>
+  waves.some(({ steps }) =>
+    steps.some(({ action, service }) => action in SQL_RECONCILERS_BY_ACTION && service === null),
+  );
+
 /** Returns a warning for each deploy from another branch that this plan may undo. */
 export async function undoneDeployWarnings(options: RunOptions, world: World, plan: Plan): Promise<string[]> {
   if (options.request.intent !== 'converge') return [];
 
   const isWholeCluster = changesWholeCluster(plan);
-  const changedHosts = new Set(plan.waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
+  const writtenHosts = hostsWrittenByPlan(options, plan);
   const deployedMachines = Object.entries(world.hosts).flatMap(([address, answer]) => {
-    const machine = answer.known && (isWholeCluster || changedHosts.has(address)) ? answer.value : null;
+    const machine = answer.known && writtenHosts.has(address) ? answer.value : null;
     return machine?.last_deploy ? [{ address, machine, marker: machine.last_deploy }] : [];
   });
 
