@@ -66,6 +66,60 @@ it.each([
   ['at "jdbc:mysql://db/?password=x&ssl=true", next', 'at "jdbc:mysql://db/?password=***&ssl=true", next'],
 ])('the text around the secret stays in %s', (line, masked) => expect(mask(line)).toBe(masked));
 
+const COMMENTS = [
+  '/* rotated in May */',
+  '/* Ann\'s key for s3://lake/* = "a" */ /**/',
+  "-- Ann's key\n",
+  '/* two\nlines */ -- and one more\r\n',
+  `/* ${'long '.repeat(1000)}*/`,
+];
+
+it.each([
+  '("path" = "s3://lake/*", "aws.s3.secret_key" # = # "hunter2", "type" = "kept")',
+  "CREATE USER a IDENTIFIED # BY # 'hunter2' kept",
+  "ALTER USER a IDENTIFIED # WITH # mysql_native_password # AS # 'hunter2' kept",
+  "CREATE USER a IDENTIFIED BY # PASSWORD # 'hunter2' kept",
+  "SET PASSWORD # FOR # 'a'@'%' # = # 'hunter2' kept",
+  "SET PASSWORD = PASSWORD # ( # 'hunter2') kept",
+])('a comment at any # does not uncover the secret in %s', statement => {
+  const texts = COMMENTS.flatMap(comment => [comment, ` ${comment} `]).flatMap(gap => [
+    statement.replaceAll(' # ', gap),
+    ...[...statement.matchAll(/ # /g)].map(({ index }) =>
+      `${statement.slice(0, index)}${gap}${statement.slice(index + 3)}`.replaceAll(' # ', ' '),
+    ),
+  ]);
+  const shown = [...texts, ...texts.map(stmt => JSON.stringify({ stmt }))].map(text => mask(text));
+  expect(shown.filter(text => text.includes('hunter2') || !text.includes('kept'))).toEqual([]);
+});
+
+it.each([
+  ['"password" = /* "old" */ "new", "user" = "ann"', '"password" = ***"***", "user" = "ann"'],
+  ['{password=--x y, user=ann}', '{password=***, user=ann}'],
+  ['with password=/*x and "quotes"', 'with password=*** and "quotes"'],
+  ["IDENTIFIED BY 'cut IDENTIFIED BY ''' x' kept", "IDENTIFIED BY '***' kept"],
+])('a comment or a quote at the start of a value is masked with it in %s', (line, masked) =>
+  expect(mask(line)).toBe(masked),
+);
+
+it.each([
+  ["('user=1, token=ab12, page=home'), ", ''],
+  ["IDENTIFIED BY 'a", ''],
+  ['token=PASSWORD(', ''],
+  ['token /* ', ''],
+  ['-- password --\n', ''],
+  ['token=/* ', `*/ ${"'".repeat(100_000)}`],
+])('the work grows only with the length of an entry that repeats %j', (part, end) => {
+  const processorSecondsFor = (length: number): number => {
+    const before = process.cpuUsage();
+    mask(part.repeat(length / part.length) + end);
+    return process.cpuUsage(before).user / 1e6;
+  };
+
+  // A search from each match would take 256 times as long. The floor covers the garbage collector.
+  const limit = Math.max(1.5, 64 * processorSecondsFor(2 ** 15));
+  expect(processorSecondsFor(2 ** 19)).toBeLessThan(limit);
+});
+
 const KIND = 'PRIVATE KEY-----';
 const PEM = `-----BEGIN ${KIND}\nhunter2\nhunter2\n-----END ${KIND}`;
 

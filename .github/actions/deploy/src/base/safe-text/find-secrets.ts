@@ -4,33 +4,37 @@
  */
 import { isAwsAccessKey } from '#compiler/rules/secret-detection.ts';
 import { isSecretName, PART_OF_SECRET_NAME } from './secret-names.ts';
-
-/** The characters of a text from `start` up to, but without, `end`. */
-export interface TextRange {
-  readonly start: number;
-  readonly end: number;
-}
+import { COMMENT_START, SPACE, SPACES, SqlGaps } from './sql-gaps.ts';
+import { matchesOf, matchFrom, rangeOf, type TextRange } from './text-search.ts';
+import { openingQuoteAt, type ValueStart, valuesAt } from './value-ends.ts';
 
 const SUSPECT = new RegExp(`${PART_OF_SECRET_NAME.source}|ident|authorization|A[KS]IA|://|jdbc:|[?&]sig=`, 'i');
 
-/** White space, also as JSON and the audit log escape it. */
-const SPACE = String.raw`(?:\s|\\{1,4}[nrt])`;
-const GAP = `${SPACE}{0,200}`;
-
-/** `name = `, `"name": ` and the like. The lookahead takes a word whole, so that the search does not try its parts. */
-const NAME = new RegExp(String.raw`(?<![\w.-])(?=([\w.-]{2,200}))\1\\{0,7}["'\`]?${GAP}(?:=|:(?![:/]))(${GAP})`, 'g');
-
-/** The words in front of a password. An FE logs a statement with a typo as it was sent, so IDENTIFIED may have one. */
-const SQL_PASSWORD = new RegExp(
-  [
-    String.raw`IDENT\w{0,9}${GAP}(?:WITH${GAP}\S{1,80}${GAP})?(?:BY|AS)${GAP}(?:PASSWORD${GAP})?`,
-    String.raw`PASSWORD${GAP}\(${GAP}`,
-    `PASSWORD${GAP}FOR${SPACE}[^=]{1,200}=${GAP}`,
-  ]
-    .map(words => String.raw`${words}(?=\\{0,7}["'])`)
-    .join('|'),
-  'gi',
+/** The name in `name = `, `"name": ` and the like. The lookahead takes a word whole, so that its parts are not tried. */
+const NAME = new RegExp(
+  String.raw`(?<![\w.-])(?=([\w.-]{2,200}))\1\\{0,7}["'\`]?(?=${SPACES}(?:[=:]|${COMMENT_START}))`,
+  'g',
 );
+const ASSIGNMENT = /=|:(?![:/])/y;
+
+/** Matches a word up to `next`, which may follow without a gap, or else up to the first gap. */
+const wordBefore = (word: string, next: string): RegExp =>
+  new RegExp(`${word}(?=${SPACES}${next})|${word}?(?=${SPACE}|${COMMENT_START})`, 'iy');
+
+const BY_AND_QUOTE = String.raw`(?:BY|AS)${SPACES}(?:PASSWORD${SPACES})?\\{0,7}["']`;
+const BY = /BY|AS/iy;
+
+/** What follows `IDENT` in `IDENTIFIED [WITH plugin] BY`. An FE logs a statement with a typo as it was sent. */
+const IDENTIFIED_BY: readonly (readonly RegExp[])[] = [
+  [wordBefore(String.raw`\w{0,9}`, BY_AND_QUOTE), BY],
+  [wordBefore(String.raw`\w{0,9}`, 'WITH'), /WITH/iy, wordBefore(String.raw`\S{0,80}`, BY_AND_QUOTE), BY],
+];
+
+/** The words in front of a password: the first one, and each list of words that may follow it, with gaps between them. */
+const WORDS_BEFORE_PASSWORD: readonly (readonly [RegExp, readonly (readonly RegExp[])[]])[] = [
+  [/IDENT/gi, IDENTIFIED_BY.flatMap(words => [words, [...words, /PASSWORD/iy]])],
+  [/PASSWORD/gi, [[/\(/y], [/FOR\b[^=]{1,201}=/iy], [/FOR\b/iy, wordBefore(String.raw`\S{0,80}`, '='), /=/y]]],
+];
 
 /** Forms with an end of their own. A form with a `name` counts only if that is a secret's. */
 const FIXED_FORMS: readonly RegExp[] = [
@@ -51,17 +55,19 @@ const FIXED_FORMS: readonly RegExp[] = [
   /(?<value>\*[0-9A-F]{40})\b/dg,
 ];
 
-const HARMLESS_VALUE = /^(?:true|false|yes|no|null|\$\{\w+\}?|PASSWORD(?:\(.*)?)$/i;
+const HARMLESS_VALUE = /^(?:true|false|yes|no|null|\$\{\w{1,200}\}?|PASSWORD(?:\(.{0,200})?)$/i;
 
-/** Finds the secrets in one entry of a log. A value that does not end, because StarRocks has cut it, takes the rest. */
+/** Finds the secrets in one entry of a log, in a time that is linear in its length. */
 export function findSecrets(entry: string): TextRange[] {
   if (!SUSPECT.test(entry)) return [];
 
-  const passwords = matchesOf(SQL_PASSWORD, entry).flatMap(words => quotedValue(entry, rangeOf(words).end) ?? []);
+  const gaps = new SqlGaps(entry);
+  const names = endsOfSecretNames(entry, gaps);
+  const passwords = endsOfWordsBeforePassword(entry, gaps).map(end => ({ end, unquotedEnd: null }));
   const awsKeys = matchesOf(/\bA\w{19}\b/g, entry).filter(([word]) => isAwsAccessKey(word));
   return [
-    ...namedValues(entry),
-    ...passwords,
+    ...valuesAfter(names, entry, gaps).filter(({ start, end }) => !HARMLESS_VALUE.test(entry.slice(start, end))),
+    ...valuesAfter(passwords, entry, gaps),
     ...FIXED_FORMS.flatMap(form => valuesOfForm(form, entry)),
     ...awsKeys.map(rangeOf),
   ];
@@ -78,20 +84,6 @@ const HEADLESS_FORMS: readonly RegExp[] = [
 export const findHeadlessSecrets = (text: string): TextRange[] =>
   HEADLESS_FORMS.flatMap(form => valuesOfForm(form, text));
 
-/** Returns all matches of a global pattern that matches no empty text. `matchAll` would copy the pattern for each text. */
-export function matchesOf(pattern: RegExp, text: string): RegExpExecArray[] {
-  const matches: RegExpExecArray[] = [];
-  for (let match = matchFrom(pattern, text, 0); match !== null; match = pattern.exec(text)) matches.push(match);
-  return matches;
-}
-
-export const rangeOf = ({ index, 0: text }: RegExpExecArray): TextRange => ({ start: index, end: index + text.length });
-
-function matchFrom(pattern: RegExp, text: string, start: number): RegExpExecArray | null {
-  pattern.lastIndex = start;
-  return pattern.exec(text);
-}
-
 const valuesOfForm = (form: RegExp, entry: string): TextRange[] =>
   matchesOf(form, entry).flatMap(({ groups = {}, indices }) => {
     const { name, value = '' } = groups;
@@ -100,41 +92,37 @@ const valuesOfForm = (form: RegExp, entry: string): TextRange[] =>
     return isSecret ? { start, end } : [];
   });
 
-function namedValues(entry: string): TextRange[] {
-  const values: TextRange[] = [];
-  for (const lead of matchesOf(NAME, entry)) {
-    const [, name = ''] = lead;
-    const isInsideValue = rangeOf(lead).end < (values.at(-1)?.end ?? 0);
-    if (isInsideValue || !isSecretName(name)) continue;
-
-    const value = quotedValue(entry, rangeOf(lead).end) ?? unquotedValue(entry, lead);
-    if (value !== null && !HARMLESS_VALUE.test(entry.slice(value.start, value.end))) values.push(value);
-  }
-  return values;
+/** The words that announce a secret. */
+interface Lead extends Pick<ValueStart, 'unquotedEnd'> {
+  readonly end: number;
 }
 
-const OPENING_QUOTE = /\\{0,7}["']/y;
-const ANY_QUOTE = /(?<!\\)\\*["']/g;
+/** A comment in front of a value is a secret too: it may hold the previous value. */
+function valuesAfter(leads: readonly Lead[], entry: string, gaps: SqlGaps): TextRange[] {
+  // A value without quotes may begin like a comment, so both readings count.
+  const starts = leads.map(({ end, unquotedEnd }) => ({ at: gaps.endOfSpaces(end), unquotedEnd }));
+  const comments = starts
+    .map(({ at }) => ({ start: at, end: gaps.endOfGap(at) }))
+    .filter(({ start, end }) => start < end && openingQuoteAt(entry, end) !== undefined);
 
-/** Returns the inside of the quotes that open at `at`; null if none do. JSON may have escaped them, also repeatedly. */
-function quotedValue(entry: string, at: number): TextRange | null {
-  const [quote] = matchFrom(OPENING_QUOTE, entry, at) ?? [];
-  if (quote === undefined) return null;
+  const startsAfterComments = comments.map(({ end }) => ({ at: end, unquotedEnd: null }));
+  return [...comments, ...valuesAt(entry, [...starts, ...startsAfterComments])];
+}
 
-  const start = at + quote.length;
-  for (let found = matchFrom(ANY_QUOTE, entry, start); found !== null; found = ANY_QUOTE.exec(entry)) {
-    const { end } = rangeOf(found);
-    // An escaped backslash is twice as long as the quote. Any other number of backslashes escapes the quote.
-    const isUnescaped = found[0].endsWith(quote) && (found[0].length - quote.length) % (2 * quote.length) === 0;
-    if (!isUnescaped) continue;
+function endsOfWordsBeforePassword(entry: string, gaps: SqlGaps): number[] {
+  const endOfWords = (start: number, words: readonly RegExp[]): number | [] => {
+    let end = start;
+    for (const word of words) {
+      const match = matchFrom(word, entry, gaps.endOfGap(end));
+      if (match === null) return [];
+      end = rangeOf(match).end;
+    }
+    return end;
+  };
 
-    // At the very end, a second quote closes the statement that an error quotes.
-    const isDoubled = entry.startsWith(quote, end) && end + quote.length + '.'.length < entry.length;
-    if (isDoubled) ANY_QUOTE.lastIndex += quote.length;
-    // Java's toString() escapes nothing, so a quote in the middle of a word is a part of the value.
-    else if (!/\w/.test(entry.charAt(end))) return { start, end: end - quote.length };
-  }
-  return { start, end: entry.length };
+  return WORDS_BEFORE_PASSWORD.flatMap(([firstWord, lists]) =>
+    matchesOf(firstWord, entry).flatMap(match => lists.flatMap(words => endOfWords(rangeOf(match).end, words))),
+  );
 }
 
 /** Java prints a map as `{a=1, b=2}`, and escapes nothing. A brace in the middle of a word does not close it. */
@@ -143,16 +131,23 @@ const END_IN_LIST = /, [\w.-]+=|$/gm;
 const END_IN_URL = /[&;][\w.-]+=|[,;)\]}]{0,9}(?:\s|$|\|\w+=|\\{0,7}["'](?!\w))/g;
 const END_OF_WORD = /,\\{0,7}["']|[,;.)\]}]{0,9}(?:\s|$|\|\w+=|\\{0,7}["'](?!\w))/g;
 
-/** The text in front of the name tells where a value without quotes ends. */
-function unquotedValue(entry: string, lead: RegExpExecArray): TextRange | null {
-  const [written, name, gap = ''] = lead;
-  const before = entry.slice(Math.max(0, lead.index - 2), lead.index);
-  const start = rangeOf(lead).end;
-  const upTo = (end: RegExp): TextRange => ({ start, end: matchFrom(end, entry, start)?.index ?? entry.length });
+function endsOfSecretNames(entry: string, gaps: SqlGaps): Lead[] {
+  const firstBrace = entry.indexOf('{');
 
-  const isInList = written === `${name}=${gap}` && /(?:\{|, )$/.test(before);
-  if (isInList) return upTo(entry.lastIndexOf('{', lead.index) < 0 ? END_IN_LIST : END_IN_MAP);
-  // In a conf file, the line after `password =` is the next setting.
-  if (gap.includes('\n')) return null;
-  return upTo(/[?&;]$/.test(before) ? END_IN_URL : END_OF_WORD);
+  return matchesOf(NAME, entry).flatMap((match): Lead | [] => {
+    const { 1: name = '', index } = match;
+    const assignment = isSecretName(name) ? matchFrom(ASSIGNMENT, entry, gaps.endOfGap(rangeOf(match).end)) : null;
+    if (assignment === null) return [];
+
+    // The text in front of the name tells where a value without quotes ends.
+    const { end } = rangeOf(assignment);
+    const before = entry.slice(Math.max(0, index - 2), index);
+    const isInList = entry.startsWith(`${name}=`, index) && /(?:\{|, )$/.test(before);
+    const isInMap = firstBrace !== -1 && firstBrace < index;
+    if (isInList) return { end, unquotedEnd: isInMap ? END_IN_MAP : END_IN_LIST };
+
+    // In a conf file, the line after `password =` is the next setting.
+    if (entry.slice(end, gaps.endOfSpaces(end)).includes('\n')) return { end, unquotedEnd: null };
+    return { end, unquotedEnd: /[?&;]$/.test(before) ? END_IN_URL : END_OF_WORD };
+  });
 }

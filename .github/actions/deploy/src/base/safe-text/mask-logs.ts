@@ -2,8 +2,9 @@
  * The masker for text that a node or its machine has written: logs, errors, and messages in rows. Call it where that text
  * enters the program, before anything cuts or escapes it, because a part of a secret cannot be recognised.
  */
-import { findHeadlessSecrets, findSecrets, matchesOf, rangeOf, type TextRange } from './find-secrets.ts';
+import { findHeadlessSecrets, findSecrets } from './find-secrets.ts';
 import { knownSecretsPattern, MASK } from './redact.ts';
+import { matchesOf, rangeOf, type TextRange } from './text-search.ts';
 
 /**
  * The line break in front of a log's next entry, which begins with the time of an FE, its JVM or a BE. No value goes on
