@@ -12,6 +12,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'compiler/back/{backup-rules,compose-config,promtool,proxy,tools}',
   'compiler/front/java-options',
   'remote/ssh/{connection,login-key,pool,routes}',
+  'remote/starrocks/object-storage/runner-limits',
   'run/{failed-logins,forwarding}',
   // They start this program, npm or git many times.
   'action/{action,compile-branch,privileged-changes}',

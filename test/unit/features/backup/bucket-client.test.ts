@@ -196,6 +196,23 @@ it('a folder of a versioned bucket is no longer listed once its last object is d
   expect(await client.folders('')).toEqual(['new']);
 });
 
+describe('a service with only the first version of ListObjects', () => {
+  const pageOf = (name: string, isTruncated: boolean) => ({
+    status: 200,
+    body: `<ListBucketResult><IsTruncated>${isTruncated}</IsTruncated><Contents><Key>old/${name}</Key></Contents></ListBucketResult>`,
+  });
+
+  it('is listed to the end', async () => {
+    s3.fault = (_method, url) => (url.includes('marker=old%2Fa%26b') ? pageOf('c', false) : pageOf('a&amp;b', true));
+    expect(await namesIn(clientOf(settingsOf('old')))).toEqual(['a&b', 'c']);
+  });
+
+  it('is refused if it repeats a page, because its other objects would seem lost', async () => {
+    s3.fault = () => pageOf('a', true);
+    await expect(namesIn(clientOf(settingsOf('old')))).rejects.toMatchObject({ problem: { code: 'E_STORAGE' } });
+  });
+});
+
 describe('an S3 error gets a hint that fits its cause', () => {
   const region = 'The authorization header is malformed; the region is wrong; expecting &#39;home&#39;.';
   const skew = 'The difference between the request time and the server&#39;s time is too large.';

@@ -76,8 +76,24 @@ describe('the health check of the bucket', () => {
     expect(methods).toEqual(['HEAD']);
   });
 
-  it.each([404, 503])('fails without keys too, if the service answers %i', async status => {
-    s3.fault = () => status;
+  it('fails without keys too, if the service is unavailable', async () => {
+    s3.fault = () => 503;
     expect((await healthOf('read', { declared: { secrets: null } })).failure).not.toBeNull();
+  });
+
+  it("believes only a signed request that the bucket is missing, because Ceph hides a tenant's bucket from others", async () => {
+    s3.fault = () => ({ status: 404, body: '<Code>NoSuchBucket</Code>' });
+    expect(await healthOf('read', { declared: { secrets: null } })).toEqual({
+      failure: null,
+      untested: expect.stringContaining('not tested'),
+    });
+    expect((await healthOf('read')).failure?.message).toContain('does not exist');
+  });
+
+  it('passes on a service that answers with the first version of ListObjects', async () => {
+    const body =
+      '<ListBucketResult><IsTruncated>true</IsTruncated><Contents><Key>data/a</Key></Contents></ListBucketResult>';
+    s3.fault = () => ({ status: 200, body });
+    expect(await healthOf('read')).toEqual(HEALTHY);
   });
 });

@@ -2,7 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
 import type { ChangeGuard } from '../../../remote/ssh/change-guard.ts';
 import type { MachineRoute } from '../../../remote/starrocks/cluster-state.ts';
-import { continuationOf, listingQuery } from '../../../remote/starrocks/object-storage/bucket-listing.ts';
+import {
+  type Continuation,
+  continuationOf,
+  listingQuery,
+} from '../../../remote/starrocks/object-storage/bucket-listing.ts';
 import {
   AssumeRoleDeniedError,
   BucketCredentialsProvider,
@@ -150,8 +154,8 @@ export class BucketClient {
   }
 
   async *#listPages(parameters: Readonly<Record<string, string>>): AsyncGenerator<string> {
-    const fetchPage = (token?: string): Promise<StorageResponse> => {
-      const response = this.#sendWithRetries({ method: 'GET', path: listingQuery(parameters, token) });
+    const fetchPage = (from?: Continuation['next']): Promise<StorageResponse> => {
+      const response = this.#sendWithRetries({ method: 'GET', path: listingQuery({ ...parameters, ...from }) });
       // Avoid an unhandled rejection: this page is fetched ahead, and the caller may stop without awaiting it.
       response.catch(() => undefined);
       return response;
@@ -163,7 +167,7 @@ export class BucketClient {
       const continuation = continuationOf(answer);
       if (continuation === null) throw refusedError('list its objects', answer);
 
-      nextPage = continuation.token === undefined ? null : fetchPage(continuation.token);
+      nextPage = continuation.next === undefined ? null : fetchPage(continuation.next);
       yield answer.body;
     }
   }

@@ -4,7 +4,8 @@ import { DeployError } from '../../../base/error.ts';
 import type { StorageVolume } from '../../../planner/world/nodes/status-rows.ts';
 import type { MachineRoute } from '../cluster-state.ts';
 import { iamRoleOf } from './object-storage.ts';
-import { checkStorage, objectsInStorage } from './storage-check.ts';
+import { RunnerLimitError } from './runner-limits.ts';
+import { checkServiceAnswers, checkStorage, objectsInStorage } from './storage-check.ts';
 import { atEndpointOf, type VolumeSettings } from './storage-volume.ts';
 
 /** Says why a run cannot log in to the storage as these settings do, in a clause; null if it can. */
@@ -38,19 +39,15 @@ export async function readBucketHealth(
   const whyNoLogin = whyRunCannotLogIn(settings) ?? whyKeysProveNothing(volume);
 
   try {
-    if (whyNoLogin !== null) await checkStorage(ask, withoutKeys(settings), options);
+    if (whyNoLogin !== null) await checkServiceAnswers(ask, settings, options);
     else await objectsInStorage(ask, settings, options, 1).next();
     if (whyNoLogin === null && access === 'write') await checkStorage(ask, settings, options);
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
-    if (error.problem.code === 'E_STORAGE') return { failure: error.problem, untested: null };
-    return { failure: null, untested: `The bucket was not tested. ${error.problem.message}` };
+    const { problem } = error;
+    if (problem.code === 'E_STORAGE' && !(error instanceof RunnerLimitError))
+      return { failure: problem, untested: null };
+    return { failure: null, untested: `The bucket was not tested. ${problem.message} ${problem.hint}` };
   }
   return { failure: null, untested: whyNoLogin && `The cluster's login to its bucket was not tested: ${whyNoLogin}.` };
 }
-
-const withoutKeys = (settings: VolumeSettings): VolumeSettings => ({
-  ...settings,
-  secrets: null,
-  properties: Object.fromEntries(Object.entries(settings.properties).filter(([name]) => !name.endsWith('_key'))),
-});

@@ -15,6 +15,7 @@ import {
 import { withDeadline } from '../../../base/async-limits.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { MachineRoute } from '../cluster-state.ts';
+import { limitOfConnection, runnerLimitError } from './runner-limits.ts';
 import {
   describeConnectionFailure,
   isTransientResponse,
@@ -50,6 +51,7 @@ export interface StorageRequest {
 /** A client for an object storage service. Its connections are tunnelled through one of the cluster's machines. */
 export interface StorageService {
   readonly endpoint: URL;
+  readonly machine: MachineRoute;
   /** Opens a connection to the endpoint, and sends nothing. */
   open(): Promise<unknown>;
   send(request: StorageRequest): Promise<StorageResponse>;
@@ -64,7 +66,8 @@ export interface StorageOptions {
 /**
  * Runs `work` with a client that reaches the object storage through a machine.
  * @returns null if the location names no single endpoint, as with a name service of HDFS
- * @throws DeployError E_STORAGE if the machine does not reach the storage, or what `work` throws
+ * @throws DeployError E_STORAGE if the machine does not reach the storage, a RunnerLimitError if only this computer
+ * cannot, or what `work` throws
  */
 export async function withStorageService<T>(
   ask: MachineRoute,
@@ -83,6 +86,7 @@ export async function withStorageService<T>(
   };
   const service: StorageService = {
     endpoint,
+    machine: ask,
     open: () => open(endpoint),
     send: async request => sendRequest(await open(request.url), request),
   };
@@ -93,11 +97,15 @@ export async function withStorageService<T>(
     });
   } catch (error) {
     if (error instanceof DeployError) throw error;
+    const place = endpoint.origin === 'null' ? endpoint.host : endpoint.origin;
+    const limit = limitOfConnection(error, ask);
+    if (limit !== null) throw runnerLimitError(place, limit);
+
     const { reason, hint } = describeConnectionFailure(error, endpoint, key);
     throw new DeployError({
       code: 'E_STORAGE',
       host: ask.address,
-      message: `${ask.address} cannot reach the object storage at ${endpoint.origin === 'null' ? endpoint.host : endpoint.origin}: ${reason}.`,
+      message: `${ask.address} cannot reach the object storage at ${place}: ${reason}.`,
       hint,
     });
   } finally {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { MachineRoute } from '../cluster-state.ts';
-import { continuationOf, listingQuery } from './bucket-listing.ts';
+import { type Continuation, continuationOf, listingQuery } from './bucket-listing.ts';
 import {
   BucketCredentialsProvider,
   bucketUrls,
@@ -16,6 +16,7 @@ import {
   type StorageService,
   withStorageService,
 } from './object-storage.ts';
+import { limitOfRefusal, runnerLimitError } from './runner-limits.ts';
 import {
   isTransientResponse,
   type StorageAnswer,
@@ -68,6 +69,26 @@ export async function checkStorage(
   });
 }
 
+/**
+ * Checks without keys that the service answers. Its answer says nothing about the bucket: Ceph looks for the bucket of an
+ * unsigned request only in its default tenant.
+ * @throws DeployError E_STORAGE
+ */
+export async function checkServiceAnswers(
+  ask: MachineRoute,
+  settings: VolumeSettings,
+  options: StorageOptions,
+): Promise<void> {
+  await withStorageService(ask, settings, options, service =>
+    settings.location.startsWith('s3://')
+      ? atEitherAddress(service, settings, options.key, async address => {
+          const refusal = await missingBucket(service, address);
+          return refusal === null || refusal.status === 404 ? {} : refusal;
+        })
+      : service.open(),
+  );
+}
+
 /** An object, and how to ask for it. */
 type Target = Pick<StorageRequest, 'url' | 'keys' | 'withoutChecksum'>;
 
@@ -118,7 +139,10 @@ async function atEitherAddress<T extends object>(
   const second = byName === undefined ? first : await attempt(byName).catch(() => first);
   if (!isRefusal(second)) return second;
   const telling = /Domain|Redirect|PathStyle/.test(storageErrorText(first)) ? second : first;
-  throw refusedError(settings.location, telling, key);
+  const limit = limitOfRefusal(telling, service.machine);
+  throw limit === null
+    ? refusedError(settings.location, telling, key)
+    : runnerLimitError(service.endpoint.origin, limit);
 }
 
 const isRefusal = (result: object): result is Refusal => 'status' in result;
@@ -135,13 +159,13 @@ export async function* objectsInStorage(
 ): AsyncGenerator<string, void> {
   const { folder } = parseS3Location(settings.location);
   const asked = { prefix: folder === '' ? '' : `${folder}/`, 'max-keys': String(pageSize) };
-  const readPage = (token?: string) =>
+  const readPage = (from?: Continuation['next']) =>
     withStorageService(ask, settings, options, async service => {
       const keys = await new BucketCredentialsProvider(settings).keys(service);
-      return atEitherAddress<{ body: string; token?: string }>(service, settings, options.key, async address => {
+      return atEitherAddress<Continuation & { body: string }>(service, settings, options.key, async address => {
         const answer = await sendPatiently(service, {
           method: 'GET',
-          url: new URL(`${address}${listingQuery(asked, token)}`),
+          url: new URL(`${address}${listingQuery({ ...asked, ...from })}`),
           keys,
         });
         const continuation = continuationOf(answer);
@@ -149,7 +173,7 @@ export async function* objectsInStorage(
       });
     });
 
-  for (let page = await readPage(); page !== null; page = page.token === undefined ? null : await readPage(page.token))
+  for (let page = await readPage(); page !== null; page = page.next === undefined ? null : await readPage(page.next))
     for (const [, name = ''] of page.body.matchAll(/<Key>([^<]+)</g)) yield unescapeXml(name);
 }
 

@@ -93,11 +93,6 @@ export function describeConnectionFailure(
       reason: 'the server does not speak TLS on this port',
       hint: `Give it a certificate. Or let the data travel unencrypted: write \`aws.s3.endpoint: http://${endpoint.host}\` ${place}.`,
     };
-  if (/SELF_SIGNED|UNABLE_TO/.test(code))
-    return {
-      reason,
-      hint: 'For a private CA, put its certificate into the run’s NODE_EXTRA_CA_CERTS. The FEs and BEs must trust it too.',
-    };
   if (/CERT/.test(code)) return { reason, hint: `Renew its certificate, or correct the endpoint ${place}.` };
   const otherScheme = {
     'http:': ' If it takes only TLS, write `https://` before it.',
