@@ -7,7 +7,7 @@ import { importStarRocks } from '../lab/starrocks-images.ts';
 import { byHand, mounted } from './by-hand.ts';
 import { column } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
-import { imported } from './imported.ts';
+import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 
 const version = storyRelease('3.3.18');
@@ -63,7 +63,7 @@ describeInLab('a cluster of three machines that was made by hand', () => {
 
     const before = await cluster.containers();
     const { clusterYaml, notes } = await imported(cluster, lab.knownHosts);
-    expect(notes).toEqual([]);
+    expect(notes).toEqual(NOTES_ON_STOCK_CONF);
     // The image sets it, not a person.
     expect(clusterYaml).not.toContain('STANDIN_SPEED');
     cluster.project.compile(clusterYaml.replace('cluster: starrocks', 'cluster: lab'));

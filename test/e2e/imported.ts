@@ -1,10 +1,16 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import type { ImportSuccess } from '#compiler/import/write.ts';
 import { inspectCluster } from '#deploy/cli/commands/look.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
 import type { LabHost } from '../lab/lab.ts';
 import type { Cluster } from './cluster.ts';
+
+/** The notes of an import whose nodes have StarRocks' defaults where the compiler writes other values. */
+export const NOTES_ON_STOCK_CONF = ['fe', 'be'].map(kind =>
+  expect.stringMatching(`^The compiled ${kind}.conf changes `),
+);
 
 /** Returns the cluster.yaml that `import --from` writes for the cluster that runs on these machines. */
 export async function imported(cluster: Cluster<LabHost>, known: string): Promise<ImportSuccess> {

@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
@@ -30,6 +31,9 @@ const errors = (text: string): string[] =>
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ message }) => message);
 
+const FE_DEFAULTS_CHANGE = expect.stringMatching(/^The compiled fe.conf changes .*audit_log_delete_age 30d → 7d/);
+const BE_DEFAULTS_CHANGE = expect.stringMatching(/^The compiled be.conf changes .*sys_log_roll_mode/);
+
 test('importing three machines with containers gives a complete cluster.yaml that compiles', () => {
   const seen = inContainers(cluster(3, { be_settings: knownValue({}) }));
   const settings = {
@@ -55,7 +59,7 @@ test('importing three machines with containers gives a complete cluster.yaml tha
       port: 2222,
     },
   );
-  expect(notes).toEqual([]);
+  expect(notes).toEqual([FE_DEFAULTS_CHANGE, BE_DEFAULTS_CHANGE]);
   expect(body(clusterYaml)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
@@ -105,7 +109,7 @@ hosts:
   - 10.0.0.12
   - 10.0.0.13
 `);
-  expect(notes).toHaveLength(4);
+  expect(notes).toHaveLength(6);
   expect(notes.at(-1)).toMatch(/^Nobody looked at the machines over SSH: /);
   for (const one of notes) expect(clusterYaml).toContain(`# - ${one}`);
   expect(errors(clusterYaml)).toEqual([]);
@@ -164,7 +168,7 @@ test('import leaves out what StarRocks does not read, and writes settings common
     everywhere(seen, byHand('fe'), byHand('be')),
     null,
   );
-  expect(notes).toEqual([]);
+  expect(notes).toEqual([FE_DEFAULTS_CHANGE, BE_DEFAULTS_CHANGE]);
   expect(clusterYaml).not.toMatch(/_HOST|\.sh/);
   expect(body(clusterYaml)).toMatch(/^ {2}ports:\n {4}be_http_port: 18040\n/m);
   expect(body(clusterYaml)).toMatch(/hosts:\n {2}- 10\.0\.0\.11\n {2}- 10\.0\.0\.12\n {2}- 10\.0\.0\.13\n$/);
@@ -222,7 +226,10 @@ test("import leaves out JVM options that the image's Java lacks, and notes them"
   );
   expect(body(clusterYaml)).toContain('    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n');
   expect(notes).toEqual([
+    FE_DEFAULTS_CHANGE,
+    'JVM options of the FE on 10.0.0.11 had -XX:+UseConcMarkSweepGC, and the compiler chooses G1.',
     'JVM options of the FE on 10.0.0.11 were left out, because Java 17 does not have them: -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80.',
+    BE_DEFAULTS_CHANGE,
     '`default_replication_num` is 1, because only 1 machine has a BE.',
   ]);
   expect(errors(clusterYaml)).toEqual([]);
@@ -379,4 +386,55 @@ test("import leaves out an FE's ulimit that would keep the BE beside it from sta
 
 test('an imported cluster gets the name that the person has chosen', () => {
   expect(body(importRunningCluster(cluster(3), {}, null, 'analytics').clusterYaml)).toMatch(/^cluster: analytics\n/);
+});
+
+describe('a value that the compiler would change', () => {
+  const seen = inContainers(cluster(1, { be_settings: knownValue({}) }, 1));
+  const ARROW = '--add-opens=java.base/java.nio=org.apache.arrow.memory.core,ALL-UNNAMED';
+  const LANG = '--add-opens=java.base/java.lang=ALL-UNNAMED';
+
+  function importWith(fe: string, be: string) {
+    const nodes = [node('fe', { confText: fe }), node('be', { confText: be })];
+    const { clusterYaml, notes } = importRunningCluster(seen, everywhere(seen, ...nodes), null);
+    return { host: parse(clusterYaml).hosts[0], notes: notes.join('\n') };
+  }
+
+  test("is kept if the conf file has it, even if it is StarRocks' default", () => {
+    const { host, notes } = importWith(
+      'audit_log_delete_age = 30d\naudit_log_roll_num = 90\nqe_slow_log_ms = 5000\nsys_log_level = INFO\n',
+      'sys_log_level = WARNING\nsys_log_roll_num = 10\n',
+    );
+    expect(host.fe_conf).toEqual({ audit_log_delete_age: '30d', audit_log_roll_num: 90 });
+    expect(host.be_conf).toEqual({ sys_log_level: 'WARNING' });
+    expect(notes).not.toMatch(/audit_log_(delete_age|roll_num)|sys_log_level/);
+  });
+
+  test('is kept if it is a JVM option that only resembles ours', () => {
+    const { host } = importWith(
+      `JAVA_OPTS="-Xmx8g -Xss4m ${ARROW} -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log"\n`,
+      `JAVA_OPTS="--add-opens=java.base/java.nio=ALL-UNNAMED ${LANG.replace('=', ' ')}"\n`,
+    );
+    expect([host.fe_java_options, host.be_java_options]).toEqual([`-Xss4m ${ARROW}`, LANG]);
+  });
+
+  test('is named, without its value, if cluster.yaml has no line for it', () => {
+    const { notes } = importWith(
+      'LOG_DIR = ${STARROCKS_HOME}/log\naudit_log_dir = /audit\naudit_log_modules =\nhttp_port = 8030\n',
+      'JEMALLOC_CONF = "hunter2"\nbe_port = 9060\n',
+    );
+    expect(notes.match(/^`\w+`(?= of the)/gm)).toEqual(['`audit_log_dir`', '`audit_log_modules`', '`JEMALLOC_CONF`']);
+    expect(notes).not.toContain('hunter2');
+  });
+
+  test('is kept or named for a compute node too', () => {
+    const confText = `query_cache_capacity = 1024\nstorage_root_path = /ssd/cache\nJAVA_OPTS="${LANG}"\n`;
+    const withCn = { ...seen, compute_nodes: [backend('10.0.0.12', { id: '7' })] };
+    const machines = { '10.0.0.12': knownValue(machine({ ...node('be', { confText }), kind: 'cn' })) };
+    const { clusterYaml, notes } = importRunningCluster(withCn, machines, null);
+    expect(parse(clusterYaml).hosts[1]).toMatchObject({
+      cn: { be_conf: { query_cache_capacity: 1024 } },
+      be_java_options: LANG,
+    });
+    expect(notes).toContainEqual(expect.stringContaining('/ssd/cache'));
+  });
 });

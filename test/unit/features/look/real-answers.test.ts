@@ -60,6 +60,8 @@ test('import accepts a mounted conf folder, and notes that only be.conf was read
     container: container({ mount_sources_by_target: { ...mounts, '/opt/starrocks/be/conf': '/srv/be/conf' } }),
   };
   expect(imported('proc-backend-two-disks', be).notes.filter(note => note.includes('conf'))).toEqual([
+    expect.stringContaining('The compiled fe.conf changes'),
+    expect.stringContaining('The compiled be.conf changes'),
     'Of /srv/be/conf, only be.conf was read: name other files that the BE needs under `be_files`.',
   ]);
 });

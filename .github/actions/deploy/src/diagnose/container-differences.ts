@@ -125,10 +125,10 @@ export function extraJvmOptions(
   wanted: ReadonlyMap<string, string>,
   found: ReadonlyMap<string, string>,
 ): string[] {
-  const ours = javaOptions(wanted);
+  const ours = jvmOptionsInConf(wanted);
   const told = (option: string): boolean =>
     !HARMLESS_JVM_OPTION.test(option) && !(kind === 'fe' && option.startsWith('-Xmx'));
-  return javaOptions(found).filter(option => !ours.includes(option) && told(option));
+  return jvmOptionsInConf(found).filter(option => !ours.includes(option) && told(option));
 }
 
 function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): string[] {
@@ -137,8 +137,10 @@ function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): stri
   return [`${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``];
 }
 
-const javaOptions = (conf: ReadonlyMap<string, string>): string[] =>
+/** Returns the JVM options of a conf file, each as one word. */
+export const jvmOptionsInConf = (conf: ReadonlyMap<string, string>): string[] =>
   javaOptionsOf(conf)
+    .replaceAll(/(--add-\w+)\s+/g, '$1=')
     .split(/[\s"']+/)
     .filter(option => /^--?[a-z]/i.test(option));
 

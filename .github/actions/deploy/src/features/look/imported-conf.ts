@@ -1,34 +1,98 @@
 import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
+import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
-import { secretProperties } from '#compiler/rules/secret-detection.ts';
+import { isEnvVariableName, secretProperties } from '#compiler/rules/secret-detection.ts';
 import { isStorageKey } from '#compiler/rules/storage-conf.ts';
-import { extraJvmOptions } from '../../diagnose/container-differences.ts';
+import { jvmOptionsInConf } from '../../diagnose/container-differences.ts';
 import { heapMib, parseCompiledConf } from '../../planner/world/settings/conf-values.ts';
 import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
-import { parseRunningNodeConf } from './import-context.ts';
+import { type HostImportContext, parseRunningNodeConf } from './import-context.ts';
 
 type ConfEntries = Readonly<Record<string, string | number | boolean>>;
 
+type ConfKind = 'fe' | 'be';
+
+/** The settings of a running node. */
+interface FoundSettings {
+  readonly kind: ConfKind;
+  /** Such as `the FE on 10.0.0.1`. */
+  readonly nodeText: string;
+  /** The lines of its conf file, or else the settings that it reports as changed. All others have StarRocks' defaults. */
+  readonly settings: SettingValues;
+  /** Absent if nobody saw the node on its machine. */
+  readonly starRocksHome: string | undefined;
+  /** Whether the value is StarRocks' default, which needs no line unless the compiler writes another one. */
+  readonly isDefault?: (name: string, value: string) => boolean;
+}
+
+/** Returns the lines that the compiler writes for every cluster of this release, with their variables unfilled. */
+const compiledConf = (kind: ConfKind, release: string, env = {}): ReadonlyMap<string, string> =>
+  parseCompiledConf((kind === 'fe' ? renderFeConf : renderBeConf)({}, null, release), env);
+
 /**
- * Converts a node's settings into the `fe_conf` or `be_conf` of cluster.yaml, without those that the compiler writes
- * itself.
- * @returns null if no setting is left
+ * Converts a node's settings into the `fe_conf` or `be_conf` of cluster.yaml. Each value that the compiled file would
+ * change is either among these entries, or named in a note.
+ * @returns null if no entry is needed
  */
-export function confEntriesForClusterYaml(key: 'fe_conf' | 'be_conf', settings: SettingValues): ConfEntries | null {
-  const written = parseCompiledConf(key === 'fe_conf' ? renderFeConf({}) : renderBeConf({}), {});
-  const lines = Object.entries(settings).filter(([name, value]) => {
-    // Skip upper-case names, which are shell variables, and a BE's log settings: in a container it has no log files.
-    if (/^[A-Z]/.test(name) || (key === 'be_conf' && name.startsWith('sys_log_'))) return false;
-    return (
-      whyConfKeyIsForbidden(name, key) === undefined &&
-      !isStorageKey(name) &&
-      value !== '' &&
-      written.get(name) !== value
+export function importConf(
+  found: FoundSettings,
+  context: Pick<HostImportContext, 'release' | 'addNote'>,
+): ConfEntries | null {
+  const { kind, settings, isDefault = () => false } = found;
+  const compiled = compiledConf(kind, context.release);
+
+  const changed = Object.entries(settings).filter(([name, value]) =>
+    compiled.has(name) ? compiled.get(name) !== value : !isDefault(name, value),
+  );
+  const kept = changed.filter(
+    ([name, value]) => whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined && !isStorageKey(name) && value !== '',
+  );
+
+  const leftOut = changed.filter(line => !kept.includes(line));
+  for (const [name, value] of leftOut) {
+    const advice = adviceForLostLine(name, value, found);
+    if (advice !== null) context.addNote(`\`${name}\` of ${found.nodeText} was left out. ${advice}`);
+  }
+
+  const replaced = replacedValues(found, context.release, Object.fromEntries(kept));
+  if (replaced.length > 0)
+    context.addNote(
+      `the compiled ${kind}.conf changes ${replaced.join(', ')}. To keep a value, write it under \`${kind}_conf\``,
     );
+
+  return kept.length === 0 ? null : Object.fromEntries(kept.map(([name, value]) => [name, typedValue(value)]));
+}
+
+/** Returns `name old → new` for each value that the compiler chooses otherwise, and that cluster.yaml may set. */
+const replacedValues = ({ kind, settings }: FoundSettings, release: string, kept: SettingValues): string[] =>
+  [...compiledConf(kind, release)].flatMap(([name, ours]) => {
+    const theirs = settings[name] ?? settingDefault(kind, name, release) ?? 'default';
+    const isReplaced = theirs !== ours && !(name in kept) && whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined;
+    return isReplaced ? `${name} ${theirs} → ${ours}` : [];
   });
-  return lines.length === 0 ? null : Object.fromEntries(lines.map(([name, value]) => [name, typedValue(value)]));
+
+/** Lines whose meaning other keys of the imported file carry, or that mean nothing in a container of ours. */
+const CARRIED_ELSEWHERE =
+  /_port$|^(JAVA_OPTS\w*|JAVA_HOME|DATE|meta_dir|mem_limit|run_mode|priority_networks|default_replication_num)$/;
+
+/** Says what to do about a line that `fe_conf` or `be_conf` cannot have; null if the node loses nothing with it. */
+function adviceForLostLine(
+  name: string,
+  value: string,
+  { kind, starRocksHome = `/opt/starrocks/${kind}` }: FoundSettings,
+): string | null {
+  if (CARRIED_ELSEWHERE.test(name) || isStorageKey(name)) return null;
+  if (value === '') return 'It is empty, which cluster.yaml cannot say';
+
+  if (/_dir$/i.test(name)) {
+    const isInOwnFolder = [starRocksHome, '${STARROCKS_HOME}'].some(home => value.startsWith(`${home}/`));
+    return isInOwnFolder ? null : 'If the node must go on using that folder, write it under `folders`';
+  }
+  return isEnvVariableName(name)
+    ? `If the node needs this variable, write it under \`${kind}_env\``
+    : 'cluster.yaml cannot set it';
 }
 
 /** Turns text into a number or a boolean where possible, so that YAML writes it without quotes. */
@@ -46,6 +110,9 @@ export interface ImportedJvmOptions {
   readonly omissionNotes: readonly string[];
 }
 
+/** These options name log files at the old place. The compiler puts them beside the other logs. */
+const WRITES_JVM_LOG = /^-(Xlog:?gc|XX:ErrorFile=)/;
+
 /**
  * Returns a running node's heap size, and those of its JVM options that the compiler does not write itself.
  * @param release the StarRocks release, whose Docker image may have another Java version than the machine
@@ -55,12 +122,12 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
   const { kind, starRocksHome } = node;
   const found = parseRunningNodeConf(node);
   if (found === null) return null;
-  const ours =
-    kind === 'fe' ? parseCompiledConf(renderFeConf({}), { STARROCKS_HOME: starRocksHome }) : new Map<string, string>();
-  const further = extraJvmOptions(kind === 'fe' ? 'fe' : 'be', ours, found).filter(
-    // Skip `--add-opens` options, because the compiler writes these itself for every BE.
-    option => !option.startsWith('--add-opens='),
-  );
+
+  const ours = jvmOptionsInConf(compiledConf(kind === 'fe' ? 'fe' : 'be', release, { STARROCKS_HOME: starRocksHome }));
+  const own = jvmOptionsInConf(found).filter(option => !ours.includes(option) && !WRITES_JVM_LOG.test(option));
+  const collectors = own.filter(option => kind === 'fe' && /^-XX:\+Use\w+GC$/.test(option));
+  const further = own.filter(option => !collectors.includes(option) && !(kind === 'fe' && option.startsWith('-Xmx')));
+
   const open = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
   const java = javaVersionOf(release);
   const wrong = new Map(
@@ -75,6 +142,7 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
     options: options.join(' '),
     omissionNotes: [
       ...(open.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
+      ...collectors.map(option => `had ${option}, and the compiler chooses G1`),
       ...unsupportedOptionNotes([...wrong.values()], java),
     ],
   };

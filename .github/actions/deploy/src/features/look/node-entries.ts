@@ -21,7 +21,7 @@ import { toConfSyntax } from '../../planner/world/settings/conf-values.ts';
 import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
 import { containerPathToHostPath, type HostImportContext, parseRunningNodeConf } from './import-context.ts';
-import { confEntriesForClusterYaml, importedJvmOptions } from './imported-conf.ts';
+import { importConf, importedJvmOptions } from './imported-conf.ts';
 
 export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
 
@@ -34,7 +34,12 @@ export function importedFeSettings(source: HostImportContext): Partial<HostYamlI
   if (machine.frontend === null) return { fe: 'none' };
   const who = `the FE on ${machine.address}`;
   const node = inventory?.nodes.find(({ kind }) => kind === 'fe');
-  const conf = confEntriesForClusterYaml('fe_conf', changedSettings(source, node));
+  const settings = frontendSettings(source, node);
+  const isDefault = (name: string, value: string): boolean =>
+    isFeDefault(source.cluster.fe_setting_aliases[name] ?? name, value, source.release) === true;
+  const conf =
+    settings &&
+    importConf({ kind: 'fe', nodeText: who, settings, starRocksHome: node?.starRocksHome, isDefault }, source);
   const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
   for (const left of jvm?.omissionNotes ?? []) addNote(`JVM options of ${who} ${left}`);
   const usual =
@@ -49,15 +54,15 @@ export function importedFeSettings(source: HostImportContext): Partial<HostYamlI
 }
 
 /**
- * Returns an FE's settings that differ from StarRocks' defaults, as fe.conf names them. If fe.conf cannot be read, the
- * values that the running FE reports are used instead.
+ * Returns the lines of fe.conf. If it cannot be read, these are the reported values that differ from StarRocks' defaults;
+ * null if the FE has reported none.
  */
-function changedSettings(source: HostImportContext, node: RunningNode | undefined): SettingValues {
+function frontendSettings(source: HostImportContext, node: RunningNode | undefined): SettingValues | null {
   const { machine, cluster, release, addNote } = source;
   const answer = cluster.fe_settings[machine.address];
   const running = Object.entries(answer?.known === true ? answer.value : {});
   const lines = parseRunningNodeConf(node);
-  if (lines === null) return reportedSettings(running, source);
+  if (lines === null) return answer?.known === true ? reportedSettings(running, source) : null;
   const present = (name: string): string => cluster.fe_setting_aliases[name] ?? name;
   const written = new Set([...lines.keys()].map(present));
   const unwritten = running.filter(
@@ -74,7 +79,7 @@ function changedSettings(source: HostImportContext, node: RunningNode | undefine
       `the FE on ${machine.address} runs with ${changes}, which fe.conf lacks: unless that is the default of ${release}, its next restart forgets it`,
     );
   }
-  return Object.fromEntries([...lines].filter(([name, value]) => isFeDefault(present(name), value, release) !== true));
+  return Object.fromEntries(lines);
 }
 
 function reportedSettings(
@@ -195,7 +200,11 @@ function instanceEntry(one: BackendFacts, source: HostImportContext): BeInstance
   const all = disks?.known === true ? inConfOrder(disks.value, one) : [];
   const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, addNote));
   const ports = nonDefaultPorts(one, addNote);
-  const conf = confEntriesForClusterYaml('be_conf', one.confFileSettings ?? nonDefaultSettings ?? {});
+  // The storage folders come from the BE's disks.
+  const { storage_root_path: _, ...settings } = one.confFileSettings ?? nonDefaultSettings ?? {};
+  const conf =
+    nonDefaultSettings &&
+    importConf({ kind: 'be', nodeText: who, settings, starRocksHome: one.node?.starRocksHome }, source);
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
     ...(nonDefaultSettings === null ? {} : { mem_limit: nonDefaultSettings['mem_limit'] ?? '90%' }),
@@ -282,7 +291,8 @@ function storageEntry(
 }
 
 /** Returns the cluster.yaml settings that describe a machine's CN. cluster.yaml allows only one CN on each machine. */
-export function importedCnSettings({ machine, inventory, addNote }: HostImportContext): Partial<HostYamlInput> {
+export function importedCnSettings(source: HostImportContext): Partial<HostYamlInput> {
+  const { machine, inventory, addNote } = source;
   const [row, ...others] = machine.compute_nodes;
   if (row === undefined) return {};
   for (const { heartbeat_port } of others)
@@ -298,10 +308,32 @@ export function importedCnSettings({ machine, inventory, addNote }: HostImportCo
     name => (is[name] ?? 0) > 0 && (machine.backends.length > 0 || is[name] !== defaultPort(name)),
   );
   const ports = Object.fromEntries(named.map(name => [name, is[name]]));
-  const mem_limit = conf?.get('mem_limit');
+
+  const who = `the CN on ${machine.address}`;
+  const { mem_limit, storage_root_path: cache, ...settings } = Object.fromEntries(conf ?? []);
+  if (cache !== undefined && !cache.startsWith(`${node?.starRocksHome}/`))
+    addNote(`${who} keeps its cache in ${cache}: write the folders on the machine as \`cn.cache\``);
+  const be_conf =
+    conf && importConf({ kind: 'be', nodeText: who, settings, starRocksHome: node?.starRocksHome }, source);
   const cn = {
     ...(mem_limit === undefined ? {} : { mem_limit }),
     ...(named.length === 0 ? {} : { ports }),
+    ...(be_conf === null ? {} : { be_conf }),
   };
-  return { cn: Object.keys(cn).length === 0 ? true : cn };
+  return { cn: Object.keys(cn).length === 0 ? true : cn, ...(node && jvmOptionsOfComputeNode(node, source)) };
+}
+
+/** A machine's BEs and its CN share `be_java_options`, which has the options of the BEs if there are any. */
+function jvmOptionsOfComputeNode(
+  node: RunningNode,
+  { machine, release, addNote }: HostImportContext,
+): Partial<HostYamlInput> {
+  const { options = '', omissionNotes = [] } = importedJvmOptions(node, release) ?? {};
+  const note = (text: string) => addNote(`JVM options of the CN on ${machine.address} ${text}`);
+  for (const left of omissionNotes) note(left);
+  if (options === '') return {};
+  if (machine.backends.length === 0) return { be_java_options: options };
+
+  note(`were left out, because it gets those of the BE: ${options}`);
+  return {};
 }
