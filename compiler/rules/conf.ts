@@ -18,7 +18,7 @@ const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
   Object.entries({
     ...Object.fromEntries(fePortNames.map(name => [name, 'Write it under `defaults.ports`.'])),
     ...Object.fromEntries(bePortNames.map(name => [name, 'Write it under `ports`.'])),
-    thrift_port: 'Write `be_port` under `cn.ports`.',
+    thrift_port: 'Write `be_port` under `ports`.',
     webserver_port: 'Write `be_http_port` under `ports`.',
     storage_root_path: 'Write the folders under `be.storage`.',
     mem_limit: 'Write it as `be.mem_limit`.',
@@ -184,9 +184,29 @@ function checkLines(lines: ConfLines, context: Context): ClusterYamlFinding[] {
         ...warnOfEmergencySetting(name, written, key),
       ];
     // Give no advice about the value's form, because the whole line must be removed.
-    return [{ code: 'E_CONF_KEY', at: key, ...reason, hint: hintByValue(name, written, context) ?? reason.hint }];
+    const hint = hintByValue(name, written, context) ?? reason.hint;
+    return [
+      {
+        code: 'E_CONF_KEY',
+        at: key,
+        ...reason,
+        hint: isOnlyForComputeNode(key, context) ? withKeysOfComputeNode(hint) : hint,
+      },
+    ];
   });
 }
+
+/** Whether the line of `be_conf` at this place applies to the host's compute node, and to none of its BEs. */
+function isOnlyForComputeNode(key: Span, { host }: Context): boolean {
+  const readers = host.be.filter(({ conf }) => conf.some(line => line.key.start === key.start));
+  return readers.length > 0 && readers.every(({ index }) => index === 'cn');
+}
+
+/** The keys of cluster.yaml that a compute node has in place of a BE's. */
+const KEYS_OF_COMPUTE_NODE = { ports: 'cn.ports', 'be.mem_limit': 'cn.mem_limit', 'be.storage': 'cn.cache' };
+
+const withKeysOfComputeNode = (hint: string): string =>
+  Object.entries(KEYS_OF_COMPUTE_NODE).reduce((text, [ofBe, ofCn]) => text.replace(`\`${ofBe}\``, `\`${ofCn}\``), hint);
 
 function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlFinding[] {
   if (value.kind !== 'scalar' || typeof value.value !== 'string') return [];

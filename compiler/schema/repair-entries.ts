@@ -54,7 +54,7 @@ function splitAtColons(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
     code: 'E_YAML_SYNTAX',
     at: map.at,
     message: `A space is missing after ${joined === 1 ? 'a colon' : `${joined} colons`}.`,
-    hint: `Write \`${fullInlineYaml(mended)}\`.`,
+    hint: `Write \`${previewValue(mended)}\`.`,
   });
   return mended;
 }
@@ -123,7 +123,7 @@ function listOf(map: MapNode, item: SchemaNode, findings: ClusterYamlFinding[]):
       ? scalar(name, key)
       : withRequiredKey(entry, item, []);
   });
-  const shown = items.slice(0, 3).map(fullInlineYaml);
+  const shown = items.slice(0, 3).map(item => previewValue(item));
   findings.push({
     code: 'E_TYPE',
     at: map.at,
@@ -153,7 +153,7 @@ function withRequiredKey(
     code: 'E_MISSING_KEY',
     at: map.at,
     message: `\`${name}\` is written as a key, but is the \`${identity}\` of this entry.`,
-    hint: `Write \`- ${fullInlineYaml(mended)}\`.`,
+    hint: `Write \`- ${previewValue(mended)}\`.`,
   });
   return mended;
 }
@@ -178,5 +178,3 @@ function scalar(source: string, at: Span): ScalarNode {
   const truth = /^(true|false)$/.test(source) ? source === 'true' : undefined;
   return { kind: 'scalar', at, value: truth ?? number ?? source, sourceText: source };
 }
-
-const fullInlineYaml = (node: YamlNode): string => previewValue(node, '', Number.POSITIVE_INFINITY);

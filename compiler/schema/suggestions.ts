@@ -1,25 +1,35 @@
 import { parseIpAddress } from '../forms/address.ts';
 import { parseAsSchemaValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
-import { holdsSecret, secretProperties } from '../rules/secret-detection.ts';
+import { fileTextHasSecret, HIDDEN_VALUE, holdsSecret, secretProperties } from '../rules/secret-detection.ts';
 import { type MapNode, textValue, type YamlNode } from '../source/node.ts';
 import { schemaDefinitions } from './cluster-yaml.ts';
 import { resolveSchemaRef, type SchemaNode, schemaTypes } from './keys.ts';
 
+/** A longer value is easier to move than to paste. */
+const MAX_PASTED_VALUE_LENGTH = 1000;
+
 /**
- * Returns a value as short YAML on one line. It hides secrets, because messages end up in logs.
- * @param most entries of a mapping or a list that are shown
+ * Returns a value as YAML on one line, for a hint. People paste that line, so a value is never shown in part: `…` stands
+ * for a whole one that is too long, or that may hold a secret, because messages end up in logs.
  */
-export function previewValue(node: YamlNode, key = '', most = 3): string {
+export function previewValue(node: YamlNode, key = ''): string {
+  const text = inlineValue(node, key);
+  return text.length > MAX_PASTED_VALUE_LENGTH ? HIDDEN_VALUE : text;
+}
+
+function inlineValue(node: YamlNode, key: string): string {
   if (key === 'password') return 'true';
-  if (holdsSecret(key, node.kind === 'scalar' ? node.sourceText : '')) return '…';
-  if (node.kind === 'scalar') return node.sourceText === '' ? '…' : node.sourceText.slice(0, 60);
-  const parts =
-    node.kind === 'list'
-      ? node.items.map(item => previewValue(item, '', most))
-      : [...node.entries].map(([name, { value }]) => `${name}: ${previewValue(value, name, most)}`);
-  const some = parts.length > most ? [...parts.slice(0, most), '…'] : parts;
-  if (node.kind === 'list') return `[${some.join(', ')}]`;
-  return some.length === 0 ? '{}' : `{ ${some.join(', ')} }`;
+  if (holdsSecret(key, node.kind === 'scalar' ? node.sourceText : '')) return HIDDEN_VALUE;
+  if (node.kind === 'list') return `[${node.items.map(item => inlineValue(item, '')).join(', ')}]`;
+  if (node.kind === 'map') {
+    const entries = [...node.entries].map(([name, { value }]) => `${name}: ${inlineValue(value, name)}`);
+    return entries.length === 0 ? '{}' : `{ ${entries.join(', ')} }`;
+  }
+
+  // The text of a file may hold a secret anywhere.
+  if (node.sourceText === '' || node.sourceText.includes('\n') || fileTextHasSecret(node.sourceText))
+    return HIDDEN_VALUE;
+  return typeof node.value === 'string' ? toInlineYaml(node.value) : node.sourceText;
 }
 
 /**

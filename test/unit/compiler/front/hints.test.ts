@@ -86,3 +86,35 @@ it('a conf value with an exponent, such as 1E11, is accepted and written as a wh
   const { cluster } = read(withLine(`defaults: { be_conf: { ${key}: 1E11 } }`));
   expect(cluster?.hosts[0]?.be[0]?.conf).toEqual({ [key]: '100000000000' });
 });
+
+const LONG_PATH = `/srv/${'a-folder-with-a-long-name/'.repeat(5)}storage`;
+
+it.each([
+  ['a long path', `[{ path: ${LONG_PATH} }]`],
+  ['five folders', `[${[1, 2, 3, 4, 5].map(disk => `{ path: /disk${disk}/be }`).join(', ')}]`],
+])('the hint for a misplaced key repeats its whole value: %s', (_name, value) => {
+  expect(diagnose(withHost(`storage: ${value}`))).toEqual([
+    expect.stringContaining(`Write \`be: { storage: ${value} }\``),
+  ]);
+});
+
+it('the hint for a misplaced key keeps the quotes that its value needs', () => {
+  expect(diagnose(withHost('cpuset: "0-3,8-11"'))).toEqual([expect.stringContaining('`be: { cpuset: "0-3,8-11" }`')]);
+});
+
+it.each([
+  ['a secret in the text of a file', '{ a.xml: "<name>password</name><value>hunter2</value>" }', '{ a.xml: … }'],
+  ['a value that is too long to paste', `{ a.xml: /${'a'.repeat(2000)} }`, '…'],
+])('the hint for a misplaced key shows no part of %s', (_name, value, shown) => {
+  expect(diagnose(withHost(`be_file: ${value}`))[0]).toContain(`| Write \`be_files: ${shown}\`.`);
+});
+
+it.each([
+  ['be_conf: { thrift_port: 9060 }', '`be_port` under `ports`'],
+  ['cn: true, be_conf: { thrift_port: 9060 }', '`be_port` under `ports`'],
+  ['cn: { be_conf: { thrift_port: 9160 } }', '`be_port` under `cn.ports`'],
+  ['be: none, cn: true, be_conf: { brpc_port: 8160 }', 'under `cn.ports`'],
+  ['be: none, cn: true, be_conf: { mem_limit: 20G }', 'as `cn.mem_limit`'],
+])('the hint for `%s` names a key of the nodes that read this line', (keys, hint) => {
+  expect(diagnose(withHost(keys)).filter(said => said.includes('E_CONF_KEY'))).toEqual([expect.stringContaining(hint)]);
+});
