@@ -72,6 +72,13 @@ describe('a declared node that is registered by a host name instead of its addre
     expect(refused(world).problems.map(one => one.code)).toEqual(['E_UNKNOWN_MEMBER']);
   });
 
+  it('that no commit lists can be removed only after a commit, and the hint says so', () => {
+    const world = called(healthy, 'backends', { '10.0.0.2': '10.0.0.9' });
+    expect(refused(world).problems).toMatchObject([
+      { code: 'E_UNKNOWN_MEMBER', hint: expect.stringContaining('commit that change first') },
+    ]);
+  });
+
   it('gets the hint to stop it first if it is a running FE, because StarRocks renames only stopped FEs', () => {
     const rename = 'ALTER SYSTEM MODIFY FRONTEND HOST "fe2.example" TO "10.0.0.2"';
     const [alive] = refused(called(healthy, 'frontends', { '10.0.0.2': 'fe2.example' })).problems;

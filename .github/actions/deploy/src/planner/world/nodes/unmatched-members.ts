@@ -261,6 +261,10 @@ const inNoFile = (row: FrontendRow | BackendRow): string =>
 
 const dropCommand = ({ host }: FrontendRow | BackendRow): RemedyPhrase => command('drop', { host }, { reason: '…' });
 
+/** Follows the advice to add a node, for those who have just taken it out of a cluster.yaml that they never committed. */
+const TO_REMOVE =
+  'To remove it, compile and commit that change first: a deploy removes only nodes that a commit has listed.';
+
 /** Returns the advice for dropping a node; null while it is alive. */
 function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
   if (row.alive) return null;
@@ -283,7 +287,10 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
     row,
     candidateNodes: [],
     message: inNoFile(row),
-    ...anyOf(singleWay({ edit: 'add-host', host: row.host }, 'Add its machine to cluster.yaml.'), dropIfGone(row)),
+    ...anyOf(
+      singleWay({ edit: 'add-host', host: row.host }, 'Add its machine to cluster.yaml.'),
+      dropIfGone(row) ?? TO_REMOVE,
+    ),
   };
 }
 
@@ -309,5 +316,5 @@ function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
     ? way`Write ${yamlLine('cn', true)} at its host in cluster.yaml.`
     : singleWay({ edit: 'add-host', host }, 'Add it to cluster.yaml.');
   const code = cn ? 'E_COMPUTE_NODES' : 'E_UNKNOWN_MEMBER';
-  return { code, row, candidateNodes: [], message: inNoFile(row), ...anyOf(declare, dropIfGone(row)) };
+  return { code, row, candidateNodes: [], message: inNoFile(row), ...anyOf(declare, dropIfGone(row) ?? TO_REMOVE) };
 }
