@@ -317,6 +317,7 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
       lineFix(spellCommand('trust')),
     ),
   );
+  if (cluster.images_over_ssh) found.push(await checkLocalDocker());
   const advice = newerPatchOrEndOfLifeNotice(cluster.version);
   found.push(
     localCheck(
@@ -332,6 +333,18 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
     ...checkOperatorsInCheckout(repositoryRootOf(options.cluster)),
   );
   return found;
+}
+
+/** Only warns, because a deploy needs no Docker here while the machines have their images. */
+async function checkLocalDocker(): Promise<MachineCheck> {
+  const answer = await nullOnDeployError(runProgram('docker', ['version', '--format', '{{.Server.Version}}']));
+  const answers = answer?.exitCode === 0;
+  return localCheck(
+    'Docker',
+    answers ? 'ok' : 'warn',
+    answers ? 'can send the images' : 'does not answer on this computer, so `images.over_ssh` cannot send an image',
+    lineFix('Install or start Docker here, and let your user reach it.'),
+  );
 }
 
 /** Checks for uncommitted files, which a deploy of main would not see. */

@@ -234,11 +234,16 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
       const absent = missingImages(allServicesOf(host), { machine });
       return absent.length > 0 && `Images are missing on ${host.address}: ${absent.join(', ')}.`;
     },
-    whyItMatters: 'A deploy pulls them, which takes a few minutes.',
-    fix: ({ host }) => ({
-      todo: 'Pull them in advance, to save that time',
-      command: [...new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`))].join(' && '),
-    }),
+    whyItMatters: 'A deploy must fetch them first, which takes a few minutes.',
+    fix: ({ host, fleet }) =>
+      fleet.desired.images_over_ssh
+        ? { todo: 'Let the deploy send them over SSH, from the Docker of the computer that runs it', command: '' }
+        : {
+            todo: 'Pull them in advance, to save that time',
+            command: [...new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`))].join(
+              ' && ',
+            ),
+          },
   },
   DOCKER_HAS_SPACE,
   conditionFromShellProbes({
