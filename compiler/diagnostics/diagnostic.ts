@@ -81,6 +81,8 @@ export const DIAGNOSTIC_TITLES = {
   W_CONF_EMERGENCY: 'Setting for an emergency',
   W_CONF_PATH: 'File that the container may not have',
   W_JAVA_OPTION: 'JVM option that Java does not know',
+  W_ARROW_FLIGHT: 'Arrow Flight without its JVM option',
+  W_FILE_UNUSED: 'Jar that nothing loads',
   W_CONF_SECRET: 'Secret in the file',
   W_MEMORY_SHARED: 'FE and BE compete for memory',
   N_PORT_MOVED: 'Port moved',
@@ -159,7 +161,7 @@ export function toDiagnostics(findings: readonly ClusterYamlFinding[], file: str
         endLine: end.line,
         endColumn: end.column,
         message: sanitizeMessage(finding.message),
-        hint: sanitizeMessage(finding.hint),
+        hint: sanitizeHint(finding.hint),
       };
       if (finding.related === undefined) return diagnostic;
       return { ...diagnostic, related: finding.related.map(({ at, message }) => ({ ...place(at.start), message })) };
@@ -169,12 +171,20 @@ export function toDiagnostics(findings: readonly ClusterYamlFinding[], file: str
 }
 
 /**
- * Masks URL passwords in a message, cuts it to 500 characters and replaces control characters. Messages quote values
+ * Masks URL passwords in a message, cuts it to `maxLength` and replaces control characters. Messages quote values
  * from cluster.yaml, which can hold any of these, or a megabyte of text.
  */
-function sanitizeMessage(text: string): string {
+function sanitizeMessage(text: string, maxLength = 500): string {
   const masked = maskUrlPasswords(text);
-  return replaceControlCharacters(masked.length > 500 ? `${masked.slice(0, 499)}…` : masked);
+  return replaceControlCharacters(masked.length > maxLength ? `${masked.slice(0, maxLength - 1)}…` : masked);
+}
+
+const MAX_HINT_LENGTH = 4000;
+
+/** People paste what a hint has in backticks. So such a text appears whole, or, in a huge hint, not at all. */
+function sanitizeHint(text: string): string {
+  const withoutLongQuotes = () => text.replaceAll(/`[^`]*`/g, quoted => (quoted.length > 200 ? '`…`' : quoted));
+  return sanitizeMessage(text.length > MAX_HINT_LENGTH ? withoutLongQuotes() : text, MAX_HINT_LENGTH);
 }
 
 function byPlace(a: Diagnostic, b: Diagnostic): number {

@@ -5,7 +5,7 @@ import type { ContainerFile } from '../model/cluster.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { fileTextHasSecret, plaintextSecretFinding } from './secret-detection.ts';
-import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
+import { checkEachHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
 
 type Kind = 'fe' | 'be' | 'alertmanager';
 
@@ -31,10 +31,38 @@ export const containerFiles = (entries: ConfLines, kind: Kind): ContainerFile[] 
   });
 
 export const checkContainerFiles = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
-  checkEachHost(draft, ({ fe_files, be_files }) => [
-    ...checkFileEntries(fe_files, 'fe'),
-    ...checkFileEntries(be_files, 'be'),
-  ]);
+  checkEachHost(draft, host =>
+    (['fe', 'be'] as const).flatMap(kind => [
+      ...checkFileEntries(host[`${kind}_files`], kind),
+      ...warnOfUnloadedJars(host, kind),
+    ]),
+  );
+
+/** The folders below STARROCKS_HOME whose jars are on the class path (start_fe.sh, start_backend.sh). */
+const JAR_FOLDERS = { fe: 'lib', be: 'lib/jni-packages' } as const;
+
+/** Warns of a jar with a relative name, unless a setting names it, as `-javaagent` does. */
+function warnOfUnloadedJars(host: UnvalidatedHost, kind: 'fe' | 'be'): ClusterYamlFinding[] {
+  const files = host[`${kind}_files`];
+  const lines = [...host[`${kind}_conf`], ...host[`${kind}_env`], ...files];
+  const settings = [host[`${kind}_java_options`], ...lines.map(({ value }) => textValue(value))];
+
+  return files.flatMap(({ name, key }): ClusterYamlFinding[] => {
+    const isRefused = (reasonAgainst(name, kind) ?? misspeltFileName(name, kind, files)) !== undefined;
+    if (name.startsWith('/') || !name.endsWith('.jar') || isRefused) return [];
+    if (settings.some(setting => setting?.value.includes(`/conf/${name}`))) return [];
+
+    const onClassPath = `${starRocksHome(kind)}/${JAR_FOLDERS[kind]}/${name.split('/').at(-1)}`;
+    return [
+      {
+        code: 'W_FILE_UNUSED',
+        at: key,
+        message: `This jar would be ${targetOf(name, kind)}, where StarRocks loads none.`,
+        hint: `Write \`${onClassPath}\`. For the \`driver_url\` of a catalog, write the absolute path in that URL.`,
+      },
+    ];
+  });
+}
 
 /**
  * Whether `fe_files` or `be_files` would accept an entry that mounts `source`, a path on the machine, at `target` in

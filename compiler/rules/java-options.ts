@@ -6,6 +6,7 @@ import { parseAsSchemaValue } from '../forms/clean-value.ts';
 import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '../releases/java.ts';
 import { isRelease, seriesOf } from '../releases/release-table.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
+import { confValueText } from '../schema/settings.ts';
 import { type Located, textValue } from '../source/node.ts';
 import { isJvmOptionsVariable } from './environment.ts';
 import { secretProperties } from './secret-detection.ts';
@@ -30,11 +31,37 @@ export function checkJavaOptions({ hosts, starrocks: { version } }: UnvalidatedC
   // Check options that many hosts inherit from `defaults` only once. Compare the key's name as well as the position,
   // because two keys may share one value through a YAML alias.
   const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.optionsText.at.start}`);
-  return lines.flatMap(line => {
+  const findings = lines.flatMap(line => {
     const options = splitJavaOptions(line.optionsText.value);
     const unread = isJvmOptionsVariable(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
     return unread.length > 0 ? [misread(unread, line, version?.value)] : checkLine(line, options, version?.value);
   });
+  return [...findings, ...hosts.flatMap(host => warnOfClosedArrowMemory(host, version?.value ?? ''))];
+}
+
+/** The option that StarRocks' page on Arrow Flight asks for. */
+const OPENS_NIO_TO_ARROW = '--add-opens=java.base/java.nio=org.apache.arrow.memory.core,ALL-UNNAMED';
+
+/** Arrow reads the inside of java.nio, which Java closes since 17. The compiler opens it only for BEs. */
+function warnOfClosedArrowMemory(host: UnvalidatedHost, release: string): ClusterYamlFinding[] {
+  const port = host.fe_conf.find(({ name, value }) => name === 'arrow_flight_port' && Number(confValueText(value)) > 0);
+  if (port === undefined || host.fe === null || !isRelease(release) || javaVersionOf(release) < 17) return [];
+
+  const isOpen = linesOf(host).some(
+    ({ kind, optionsText }) =>
+      kind === 'fe' && /--add-opens[= ]java\.base\/java\.nio=\S*ALL-UNNAMED/.test(optionsText.value),
+  );
+  if (isOpen) return [];
+
+  const options = [...splitJavaOptions(host.fe_java_options?.value), OPENS_NIO_TO_ARROW];
+  return [
+    {
+      code: 'W_ARROW_FLIGHT',
+      at: port.key,
+      message: `Queries over \`arrow_flight_port\` fail on Java ${javaVersionOf(release)}, unless the FE opens \`java.nio\` to Arrow.`,
+      hint: `Write \`fe_java_options: "${maskSecretOptions(options.join(' '))}"\` beside \`fe_conf\`.`,
+    },
+  ];
 }
 
 const linesOf = (host: UnvalidatedHost): Line[] => [

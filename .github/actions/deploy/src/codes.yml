@@ -756,6 +756,9 @@ warnings:
     N_PORT_MOVED:
       means: "A service got another port, because the default is taken on its machine."
       do: "Nothing. To choose the port yourself, write it under `ports`."
+    W_ARROW_FLIGHT:
+      means: "An FE has `arrow_flight_port`, but lacks the JVM option that Arrow needs on Java 17 and later."
+      do: "Add the option from the message to `fe_java_options`."
     W_CONF_EMERGENCY:
       means: "A conf line switches authentication off, or recovery mode on."
       do: "Delete it, and see [disaster recovery](disaster-recovery.md)."
@@ -771,6 +774,9 @@ warnings:
     W_FILE_ENCODING:
       means: "The file is UTF-16, so git cannot show its changes."
       do: "Save it as UTF-8."
+    W_FILE_UNUSED:
+      means: "A jar has a relative name, so it lands beside the conf file, where StarRocks loads no jar."
+      do: "Put it [on the class path](catalogs.md#a-jar-on-the-class-path), or at the path of a `driver_url`."
     W_FOLLOWERS_EVEN:
       means: "An even number of followers survives no more failures than one follower less."
       do: "Use three or five, and make the others observers."

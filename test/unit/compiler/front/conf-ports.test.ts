@@ -65,3 +65,19 @@ describe('a port set in fe_conf or be_conf', () => {
     expect(JSON.stringify(of('fe_conf: { arrow_flight_port: -1 }'))).not.toContain('conf_ports');
   });
 });
+
+describe('an FE with arrow_flight_port', () => {
+  const FLIGHT = 'fe_conf: { arrow_flight_port: 9408 }';
+  const OPENS = '--add-opens=java.base/java.nio=org.apache.arrow.memory.core,ALL-UNNAMED';
+
+  it('is asked for the JVM option that Arrow needs, together with its other options', () =>
+    expect(saidOf(`${FLIGHT}, fe_java_options: -Xss4m`, '4.1.8')).toEqual([
+      expect.stringMatching(`W_ARROW_FLIGHT .* Write \`fe_java_options: "-Xss4m ${OPENS}"\``),
+    ]));
+
+  it.each([
+    `${FLIGHT}, fe_java_options: "${OPENS}"`,
+    `${FLIGHT}, fe_env: { JAVA_TOOL_OPTIONS: "--add-opens=java.base/java.nio=ALL-UNNAMED" }`,
+    'fe_conf: { arrow_flight_port: -1 }',
+  ])('needs nothing more with %s', keys => expect(saidOf(keys, '4.1.8')).toEqual([]));
+});

@@ -87,3 +87,17 @@ describe('an extra file in fe_files or be_files', () => {
     expect(diagnose(inDefaults('fe_files', 'a.txt', text))).toEqual([expect.stringContaining('W_CONF_SECRET `a.txt`')]);
   });
 });
+
+describe('a jar under a relative name', () => {
+  it.each([
+    ['fe_files: { driver.jar: /srv/a.jar }', '/opt/starrocks/fe/lib/driver.jar'],
+    ['be_files: { lib/driver.jar: /srv/a.jar }', '/opt/starrocks/be/lib/jni-packages/driver.jar'],
+  ])('gets a warning with its place on the class path: %s', (keys, place) =>
+    expect(saidOf(keys)).toEqual([expect.stringMatching(`W_FILE_UNUSED .* Write \`${place}\``)]),
+  );
+
+  it('gets no warning if a JVM option names it', () =>
+    expect(
+      saidOf('fe_files: { agent.jar: /srv/a.jar }, fe_java_options: "-javaagent:/opt/starrocks/fe/conf/agent.jar"'),
+    ).toEqual([]));
+});

@@ -118,3 +118,12 @@ it.each([
 ])('the hint for `%s` names a key of the nodes that read this line', (keys, hint) => {
   expect(diagnose(withHost(keys)).filter(said => said.includes('E_CONF_KEY'))).toEqual([expect.stringContaining(hint)]);
 });
+
+it('a line for pasting stays whole in a long hint, and is left out of a huge one', () => {
+  const options = (count: number): string =>
+    Array.from({ length: count }, (_, at) => `-Dsetting.number${at}=on`).join(' ');
+  const hintFor = (count: number) => diagnose(withLine(`defaults: { fe_conf: { JAVA_OPTS: ${options(count)} } }`))[0];
+
+  expect(hintFor(40)).toContain(`Write \`fe_java_options: ${options(40)}\``);
+  expect(hintFor(400)).toContain('| Write `…` beside');
+});
