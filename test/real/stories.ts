@@ -15,6 +15,7 @@ export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
   'short-life',
   'slow-since-yesterday',
   'there-and-back',
+  'way-back',
 ]);
 
 /** Stories that have never passed on real nodes. They are reported apart, and block no release. Remove one when it has passed. */
