@@ -10,6 +10,7 @@ import { type Operation, serviceStoppedBy, worldAfterOperation } from '../world/
 import { type Step, stepTitle } from '../world/step.ts';
 import { errorAnswerOf, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
+import { skippedEntryViolations } from './journal-invariants.ts';
 import { wronglyResumedLoads } from './load-invariants.ts';
 import { hasUncomparedBackends, isOutOfServiceForRecovery, recoveryViolations } from './recovery-invariants.ts';
 import {
@@ -278,6 +279,7 @@ function stepViolations(desired: ClusterJson, truth: SimulatedClusterState, step
         ? liveSettingChangeViolations(desired, world, operation, step.operations.slice(0, at))
         : []),
       ...blacklistViolations(desired, world, operation),
+      ...skippedEntryViolations(world, operation),
       ...recoveryViolations(desired, world, operation, step),
       ...wrongOperation(desired, { ...truth, world }, operation),
       ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),

@@ -14,6 +14,7 @@ import type { Operation } from '../world/operation.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
+import { crashesWithMostFollowers } from './journal-invariants.ts';
 
 interface BlacklistedBackend {
   readonly placement: ServicePlacement;
@@ -362,8 +363,12 @@ function wrongChange(
     machine.value.fe.metadata === 'whole' &&
     before.every(one => one.kind !== 'asideMetadata');
   const balanced = Object.values(upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance !== 'true');
+  // BEs change only under a leader. FEs that cannot elect one may go first, but only by a patch.
+  const mayGoFirst = () =>
+    left.every(one => seriesOf(one.release) === seriesOf(desired.version)) &&
+    crashesWithMostFollowers(desired, truth.world, host);
   return [
-    ...(fe && up && waitingBes.some(older) ? ['an FE is upgraded before every BE is'] : []),
+    ...(fe && up && waitingBes.some(older) && !mayGoFirst() ? ['an FE is upgraded before every BE is'] : []),
     ...(!fe && !up && waitingFes.some(one => !older(one)) ? ['a BE is downgraded before every FE is'] : []),
     ...(leads && followersLeft ? ['the leader changes its release before the followers'] : []),
     ...(knows && !before.some(one => one.kind === 'copyMetadata') ? ['its metadata was not copied'] : []),

@@ -48,6 +48,8 @@ export interface World {
    * forgets them when the node stops. Nodes without such differences are left out.
    */
   readonly setting_drift_by_node?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
+  /** How cluster.yaml changes the journal entries that each FE skips, by address. Other FEs are left out. */
+  readonly journal_skipping_by_fe?: Readonly<Record<string, JournalSkippingChange>>;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */
@@ -137,6 +139,17 @@ export interface LiveSettingChange {
   readonly settings: Readonly<Record<string, string>>;
   /** Their values by the conf file on the machine, or their defaults. One that no running node can take is left out. */
   readonly rollback_values?: Readonly<Record<string, string>>;
+}
+
+/** A difference between an FE's conf file and the declared one, in the settings that skip journal entries. */
+export interface JournalSkippingChange {
+  readonly conf_path: string;
+  /** The deployed value of each setting that skips an entry which the declared file does not, by name. */
+  readonly removed_values: Readonly<Record<string, string>>;
+  /** The declared file skips an entry which the deployed one does not. */
+  readonly skips_more: boolean;
+  /** Journal id of the FE's newest image when the run began; null if it had none. */
+  readonly image_journal_id: number | null;
 }
 
 /** A setting of a running node that has another value than its declared conf file gives it. */
