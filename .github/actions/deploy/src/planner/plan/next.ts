@@ -87,6 +87,8 @@ import {
   updateRecordOfUncomparedBackendsRule,
 } from '../rules/recovery/uncompared-backends.ts';
 import { refusalsOfRun } from '../rules/refusals.ts';
+import { stopReadingNewerJournalRule } from '../rules/releases/newer-journal.ts';
+import { patchStuckFollowersRule } from '../rules/releases/patch-without-leader.ts';
 import {
   changeReleaseOfCrashingFollowerRule,
   checkpointMetadataAfterDowngradeRule,
@@ -104,6 +106,7 @@ import {
   rollingRestartRule,
 } from '../rules/restarts/rolling-restart.ts';
 import { firstDecisionOfRules, postponeChanges, type Rule, refuseIfAnyProblems } from '../rules/rule.ts';
+import { replaceSkippedEntriesBeforeJoinRule, replaceSkippedEntriesRule } from '../rules/settings/skipped-entries.ts';
 import {
   applyMemoryLimitsRule,
   postponeUnfixableSettingDriftRule,
@@ -174,6 +177,7 @@ function startSoundNodesRule(view: ClusterView): PlannerDecision | null {
   const hasStartedNodes = Object.keys(view.progress.started_nodes).length > 0;
   const rulesWithoutLeader = [
     refuseIfMetadataMajorityLostRule,
+    patchStuckFollowersRule,
     coldStartFollowersRule,
     changeReleaseOfCrashingFollowerRule,
     ...(hasStartedNodes ? [awaitLeaderRule] : []),
@@ -209,6 +213,7 @@ const GET_A_LEADER: readonly Rule[] = [
   moveAsideFailedBootstrapMetadataRule,
   bootstrapNewClusterRule,
   refuseIfMetadataMajorityLostRule,
+  patchStuckFollowersRule,
   coldStartFollowersRule,
   changeReleaseOfCrashingFollowerRule,
   restartOneFullFrontendRule,
@@ -233,6 +238,7 @@ const START_AND_ADD_NODES: readonly Rule[] = [
   startFrontendsThatAreDownRule,
   registerFrontendsRule,
   awaitFrontendsRule,
+  replaceSkippedEntriesBeforeJoinRule,
   // Change memory limits before adding nodes: a new node needs the memory that the others on its machine give up.
   applyMemoryLimitsRule,
   clearUncomparedBackendsRule,
@@ -249,6 +255,7 @@ const START_AND_ADD_NODES: readonly Rule[] = [
 /** Removes FEs and dead BEs, and applies the roles, settings and labels that need no rolling restart. */
 const CHANGE_MEMBERS: readonly Rule[] = [
   removeDeadFrontendsRule,
+  replaceSkippedEntriesRule,
   skipDuringReleaseChange(sqlReconcileRule('set')),
   restartFrontendsBeforeRemovingOneRule,
   changeFrontendRolesRule,
@@ -267,6 +274,7 @@ const ROLL_OUT: readonly Rule[] = [
   // Restore tablet balancing before further restarts, which wait for tablets that are repaired only while it is on.
   checkpointMetadataAfterDowngradeRule,
   restoreBalancingAfterReleaseChangeRule,
+  stopReadingNewerJournalRule,
   drainBackendsBlockingRestartsRule,
   copyBackendDataRule,
   rollingRestartRule,
@@ -303,6 +311,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     awaitLeaderRule,
     unblacklistHealthyBackendsRule,
     awaitStartedNodesRule,
+    replaceSkippedEntriesRule,
     restartSelectedNodesRule,
   ],
   rejoin: [refuseRejoinRule, rejoinNodeRule, unblacklistHealthyBackendsRule, awaitCopiedTabletsRule],

@@ -17,7 +17,10 @@ export function timeoutProblem(view: ClusterView, wait: Wait): Refusal {
   const cause = obstacle === undefined ? '' : `: ${obstacle}`;
   const message = `Timed out after ${limit_seconds} s${limitSetting} waiting until ${reason}${cause}.`;
 
-  const advice = obstacle === undefined ? anyOf(DIAGNOSE, adviceForFailedElection(view)) : adviceForTablets(view);
+  const advice =
+    obstacle === undefined
+      ? anyOf(DIAGNOSE, adviceForFailedElection(view), wait.advice ?? null)
+      : adviceForTablets(view);
   return { ...planProblem('E_NOT_READY', hosts_to_observe[0] ?? null, message, advice), step: 'wait' };
 }
 

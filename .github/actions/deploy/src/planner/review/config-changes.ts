@@ -121,6 +121,8 @@ const ofCluster = ({
   allow_outage,
   max_unavailable,
   interrupt_jobs,
+  skip_metadata_image,
+  version,
   accept_warnings,
   user,
   password_env,
@@ -131,6 +133,7 @@ const ofCluster = ({
   allow_outage: String(allow_outage),
   max_unavailable: String(max_unavailable ?? NONE),
   interrupt_jobs: String(interrupt_jobs !== false),
+  skip_metadata_image: skip_metadata_image ? version : NONE,
   accept_warnings: accept_warnings?.join(', ') ?? NONE,
   'starrocks.user': user ?? ROOT_USER,
   'starrocks.password': password_env ?? NONE,
@@ -174,6 +177,10 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
     newValue === 'true'
       ? 'allow_outage is switched on: a deploy then runs steps that make the cluster unavailable, instead of refusing them.'
       : null,
+  skip_metadata_image: ({ newValue }) =>
+    newValue === NONE
+      ? null
+      : `skip_metadata_image is set: the FEs start with ${newValue} from their older image, and must replay the whole journal after it.`,
   disks_lost: change =>
     change.newValue === 'true'
       ? `disks_lost is set for ${of(change)}: its BEs then start without the data of empty storage folders, even if no other BE has it.`

@@ -60,6 +60,7 @@ import { clonedMachineProblems } from './machines/clones.ts';
 import { addressChangeProblems } from './machines/new-address.ts';
 import { unfinishedRecoveryProblems } from './recovery/recover-refusals.ts';
 import { versionProblems } from './releases/release-refusals.ts';
+import { skippedEntriesProblems } from './settings/skipped-entries.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
 type Guard = (view: ClusterView, chosen: readonly ReachedMachine[]) => readonly Refusal[];
@@ -394,6 +395,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     unknownMembers,
     movedFrontendPorts,
     versionProblems,
+    skippedEntriesProblems,
     storageMismatchProblems,
   ],
 };

@@ -13,6 +13,7 @@ import { backendPlacementOf, servicePlacementsOf } from './nodes/placement.ts';
 import { type BackendRow, type FrontendRow, isBackendAt } from './nodes/status-rows.ts';
 import { isElectionStuck, isMajorityLost } from './recovery/lost-majority.ts';
 import { withComparedVersions } from './recovery/recovery-facts.ts';
+import { followersStuckWithOtherPatch } from './releases/stuck-followers.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import { FLAWLESS_REPLICAS } from './replicas/replica-map.ts';
 import {
@@ -124,13 +125,16 @@ const settledBlacklist = (
 
 /**
  * Marks a crash-looping container as stopped if it was adopted, or if cluster.yaml has a new definition for it with the
- * same image: it cannot recover before it is replaced. If the image changes too, a node with data waits for its turn.
+ * same image: it cannot recover before it is replaced. If the image changes too, a node with data waits for its turn,
+ * unless it is a follower that keeps the cluster from having a leader.
  */
 function withoutCrashing(desired: ClusterJson, machines: MachinesByAddress, world: World): MachinesByAddress {
   const mustGo = (key: string): boolean => {
     const { frontends, backends } = readOnlyView(desired, world);
     return [...frontends, ...backends].some(node => node.key === key && whyAdoptedContainerMustGo(node) !== null);
   };
+  const isStuck = (key: string): boolean =>
+    !world.cluster.known && followersStuckWithOtherPatch(readOnlyView(desired, world)).some(node => node.key === key);
   let found: Map<string, ObservedMachine> | null = null;
   for (const { host, service, key } of servicePlacementsOf(desired.hosts).nodes) {
     const machine = (found ?? machines).get(host.address);
@@ -138,7 +142,7 @@ function withoutCrashing(desired: ClusterJson, machines: MachinesByAddress, worl
     if (machine === undefined || container === undefined || container.restarts === 0) continue;
     const isEmptyFrontend = service.kind === 'fe' && machine.fe.metadata === 'empty';
     const isReplaced = container.digest !== service.digest || (container.is_adopted === true && mustGo(key));
-    const isCorrected = isReplaced && (container.image === service.image || isEmptyFrontend);
+    const isCorrected = isReplaced && (container.image === service.image || isEmptyFrontend || isStuck(key));
     if (!isCorrected || isHealthyContainer(container) || isNodeResponding(world.node_answers, key)) continue;
     found ??= new Map(machines);
     found.set(host.address, withStoppedContainer(machine, service.name));

@@ -8,7 +8,7 @@ import type { LoadRecord } from './loads/load-record.ts';
 import { handMadeContainerOf, type ObservedMachine } from './machines/observed-machine.ts';
 import { memoize } from './memoize.ts';
 import { blacklistEntriesForBackend, blacklistedIds } from './nodes/blacklists.ts';
-import { hasReportedTwice, isVoter } from './nodes/member-rows.ts';
+import { hasReportedTwice, isVoter, leaderRow } from './nodes/member-rows.ts';
 import { backendsWithEmptiedFolder, hasRecentHeartbeat, mayLackReplicasForAWhile } from './nodes/member-state.ts';
 import type { NodeState, ObservedNode } from './nodes/node-state.ts';
 import {
@@ -141,8 +141,11 @@ export function initialRunProgress(world: World): MutableRunProgress {
   };
 }
 
-/** When a metadata image is written: `before` any node changes its release, or `after` all FEs are downgraded. */
-export type MetadataCheckpointPhase = 'before' | 'after';
+/**
+ * When a metadata image is written: `before` any node changes its release, `after` all FEs are downgraded, or before
+ * the FEs stop `skipping` journal entries.
+ */
+export type MetadataCheckpointPhase = 'before' | 'after' | 'skipping';
 
 /** The journal ids of the newest metadata images, by address of the FE. */
 type Images = Readonly<Record<string, readonly number[]>>;
@@ -165,6 +168,22 @@ export const metadataImagesByFrontend = (world: World): Images =>
       return hears && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
     }),
   );
+
+/**
+ * Returns for each FE the highest ids of images that lack a part of the leader's journal. An image that StarRocks is
+ * just writing may be newer than the FE's, and still end before the entries that must be replaced.
+ */
+export function imagesShortOfJournal({ hosts, cluster }: World): Images {
+  const leader = cluster.known ? leaderRow(cluster.value.frontends) : undefined;
+  const lastIncompleteId = (leader?.replayed_journal_id ?? 0) - 1;
+
+  return Object.fromEntries(
+    [...reachedMachines(hosts)].map(([address, { fe }]) => {
+      const [metadataImage = -1, ...storageImage] = newestMetadataImages(fe);
+      return [address, [Math.max(metadataImage, lastIncompleteId), ...storageImage]];
+    }),
+  );
+}
 
 export interface PlannerInput {
   readonly desired: ClusterJson;

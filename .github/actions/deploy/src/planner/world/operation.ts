@@ -7,6 +7,7 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
+  imagesShortOfJournal,
   type MutableRunProgress,
   metadataImagesByFrontend,
   observedReleases,
@@ -203,7 +204,7 @@ export function recordOperationInRunProgress(progress: MutableRunProgress, opera
   if (statement.kind === 'createImage')
     progress.images_before_checkpoint = {
       ...progress.images_before_checkpoint,
-      [statement.phase]: metadataImagesByFrontend(world),
+      [statement.phase]: statement.phase === 'before' ? metadataImagesByFrontend(world) : imagesShortOfJournal(world),
     };
   if (statement.kind === 'setSettings' && statement.is_first_trial)
     progress.tried_setting_assignments = [

@@ -155,7 +155,10 @@ const sqlOperations = {
     worldAfter: world =>
       (world.cluster.known ? world.cluster.value.frontends : [])
         .filter(row => row.alive)
-        .reduce((at, row) => updateMachine(at, row.host, machine => updateFeData(machine, withNewImage)), world),
+        .reduce(
+          (at, row) => updateMachine(at, row.host, machine => updateFeData(machine, fe => withNewImage(fe, world))),
+          world,
+        ),
   }),
 };
 
@@ -241,8 +244,11 @@ const withSwitches = (world: World, addresses: readonly string[], switches: Sett
   },
 });
 
-const withNewImage = (fe: FeData): FeData => ({
+const withNewImage = (fe: FeData, { cluster }: World): FeData => ({
   ...fe,
-  image_journal_id: (fe.image_journal_id ?? 0) + 1,
+  image_journal_id: Math.max(
+    (fe.image_journal_id ?? 0) + 1,
+    ...(cluster.known ? cluster.value.frontends.map(row => row.replayed_journal_id) : []),
+  ),
   ...(fe.shared_data && { storage_image_journal_id: (fe.storage_image_journal_id ?? 0) + 1 }),
 });

@@ -1,4 +1,5 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { Advice } from '#compiler/health/way-out.ts';
 import { SQL_STEP_TITLES } from './by-sql/reconcilers.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { type Operation, serviceStoppedBy } from './operation.ts';
@@ -120,6 +121,8 @@ export type PlannerDecision =
       readonly limit_seconds: number;
       /** The key under `timeouts` that raises the limit; null only for an `optional` wait, whose end is no failure. */
       readonly limit_key: TimeoutKey | null;
+      /** How a person goes on if the awaited event never happens, whatever the cause. */
+      readonly advice?: Advice;
       /** Number of tablets that still await repair. The time limit starts again whenever this number falls. */
       readonly tablets_left?: number;
       /** Set if the run waits for tablets: how they keep it from going on, as one clause. */

@@ -3,6 +3,7 @@ import {
   describeFileChanges,
   isKeyValueFile,
 } from '../../planner/world/settings/describe-changes.ts';
+import { findJournalSkippingChanges } from '../../planner/world/settings/journal-skipping.ts';
 import {
   findLiveSettingChanges,
   findMemoryChanges,
@@ -35,7 +36,11 @@ export function diffSettingsAgainstMachines(
   world: World,
 ): Pick<
   World,
-  'change_texts_by_conf' | 'definition_changes_by_node' | 'live_changes_by_node' | 'memory_changes_by_node'
+  | 'change_texts_by_conf'
+  | 'definition_changes_by_node'
+  | 'live_changes_by_node'
+  | 'memory_changes_by_node'
+  | 'journal_skipping_by_fe'
 > {
   const { cluster, digests: recordedDigests = new Map() } = desired;
   const { hosts } = world;
@@ -56,6 +61,7 @@ export function diffSettingsAgainstMachines(
     findNodeContainer(hosts, nodeKey(address, name))?.memory_limit_bytes ?? 0;
   return {
     change_texts_by_conf: Object.fromEntries(changed),
+    journal_skipping_by_fe: findJournalSkippingChanges(cluster, { declaredText, deployedText: textInPlace }, { hosts }),
     definition_changes_by_node: describeContainerDefinitionChanges(cluster.hosts, { declaredText, deployedText }),
     live_changes_by_node: findLiveSettingChanges(cluster, { declaredText, deployedText, recordedDigests }, { hosts }),
     memory_changes_by_node: findMemoryChanges(

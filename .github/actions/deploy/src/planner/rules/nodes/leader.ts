@@ -35,12 +35,18 @@ import type { Operation } from '../../world/operation.ts';
 import { isMajorityLost, lostMajorityProblem } from '../../world/recovery/lost-majority.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { planProblem } from '../../world/refusal.ts';
+import { beginsToSkipEntries, stopsSkippingEntries } from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { setRelease } from '../releases/release-refusals.ts';
-import { nodeNeedsVersionChange, pendingVersionChange, turnOf } from '../releases/release-turns.ts';
+import { nodeNeedsVersionChange, pendingVersionChange, releaseAt, turnOf } from '../releases/release-turns.ts';
 import { isBalancingSuspended } from '../releases/upgrade.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
-import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from '../step-builders.ts';
+import {
+  composeUpOperation,
+  moveDataAndComposeUpOperations,
+  nodeStep,
+  observedContainerRef,
+} from '../step-builders.ts';
 import { waitUntil } from '../wait-limit.ts';
 import { moveMetadataAsideStep } from './join.ts';
 import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
@@ -196,11 +202,11 @@ export function coldStartFollowersRule(view: ClusterView): PlannerDecision | nul
 
 function coldStartSteps(view: ClusterView, node: FeNode): readonly Step[] {
   // Start with the old release: a cold start and a new release together would leave no way back.
-  if (nodeNeedsVersionChange(view, node) || view.leavingFrontends.includes(node)) {
+  if (nodeNeedsVersionChange(view, node) || view.leavingFrontends.includes(node) || stopsSkippingEntries(view, node)) {
     return startWithOldContainerDefinition(view, node);
   }
 
-  const operations = [...copyMetadataIfReleaseIsUnknown(view, node), ...moveDataAndComposeUpOperations(node)];
+  const operations = [...copyMetadataIfAtRisk(view, node), ...moveDataAndComposeUpOperations(node)];
   return [nodeStep(node, 'start', describeWhyNodeStarts(node), operations)];
 }
 
@@ -224,15 +230,16 @@ function refuseUpgradeByStart(view: ClusterView, heldBack: readonly FeNode[]): P
 
 /**
  * Without a container and a leader, nothing shows the FE's release. So its start may be an upgrade, which needs a way
- * back.
+ * back. So does a start that skips journal entries, because the next image loses them for good.
  */
-function copyMetadataIfReleaseIsUnknown(view: ClusterView, { container, host }: FeNode): Operation[] {
-  if (container !== null) return [];
-
+function copyMetadataIfAtRisk(view: ClusterView, node: FeNode): Operation[] {
   const change = pendingVersionChange(view);
-  if (change === null) return [];
+  const mayChangeRelease = node.container === null && change !== null;
+  if (!mayChangeRelease && !beginsToSkipEntries(view, node)) return [];
 
-  return [{ kind: 'copyMetadata', host: host.address, expected_digest: '', release: change.fromRelease }];
+  const { host, expected_digest } = observedContainerRef(node);
+  const release = releaseAt(node) ?? change?.fromRelease ?? view.desired.version;
+  return [{ kind: 'copyMetadata', host, expected_digest, release }];
 }
 
 /** Returns the followers that cluster.yaml no longer names, if the others cannot elect a leader without them. */

@@ -11,6 +11,7 @@ import {
   awaitsFirstHeartbeat,
   describeContainer,
   isContainerRunning,
+  isCrashLooping,
   isDown,
   isFrontendWithoutMetadata,
   isRunningOrRestarting,
@@ -18,7 +19,9 @@ import {
   lacksData,
 } from '../../world/nodes/node-state.ts';
 import { backendsNounOf } from '../../world/nodes/placement.ts';
+import { stopsSkippingEntries } from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step, TimeoutKey } from '../../world/step.ts';
+import { getsOtherReleaseIfCrashing } from '../releases/patch-without-leader.ts';
 import { nodesOfOtherRelease, turnOf } from '../releases/release-turns.ts';
 import { restartWithDeclaredVersion } from '../releases/upgrade.ts';
 import { restartStep } from '../restarts/restart-strategies.ts';
@@ -59,6 +62,7 @@ export function startFrontendsThatAreDownRule(view: ClusterView): PlannerDecisio
 function startStep(view: ClusterView, node: ClusterNode): Step[] {
   // Start the BE on its old data folders: with the new ones, it would stay down until all its data is copied.
   if (needsDataCopyBeforeRestart(node)) return startWithOldContainerDefinition(view, node);
+  if (stopsSkippingEntries(view, node)) return startWithOldContainerDefinition(view, node);
 
   switch (turnOf(view, node)) {
     case 'declared':
@@ -77,7 +81,7 @@ const wasStartedByThisRun = ({ progress }: ClusterView, node: ClusterNode): bool
   progress.started_nodes[node.key] !== undefined;
 
 export function startWithOldContainerDefinition(view: ClusterView, node: ClusterNode): Step[] {
-  if (isRunningOrRestarting(node) || wasStartedByThisRun(view, node)) return [];
+  if (node.container === null || isRunningOrRestarting(node) || wasStartedByThisRun(view, node)) return [];
 
   return [nodeStep(node, 'start', describeWhyNodeStarts(node), [restartOperation(node)])];
 }
@@ -129,9 +133,15 @@ function awaitStartingNodes(view: ClusterView, nodes: readonly ClusterNode[]): P
   return awaitNodes(view, startingNodes);
 }
 
-/** Whether the node needs no further step to come up: it is up to date, is joining, or was started by this run. */
-const onlyNeedsTime = (view: ClusterView, node: ClusterNode): boolean =>
-  isContainerUpToDate(node) || node.state.data === 'joining' || wasStartedByThisRun(view, node);
+/**
+ * Whether the node needs no further step to come up: it is up to date, is joining, or was started by this run. An FE
+ * that crashes with its old release needs the new one.
+ */
+function onlyNeedsTime(view: ClusterView, node: ClusterNode): boolean {
+  if (isCrashLooping(node) && getsOtherReleaseIfCrashing(view, node)) return false;
+
+  return isContainerUpToDate(node) || node.state.data === 'joining' || wasStartedByThisRun(view, node);
+}
 
 /** Waits for the declared members that do not serve yet, and for which `isAwaited` holds. */
 function awaitMembers(view: ClusterView, isAwaited: (node: ClusterNode) => boolean): PlannerDecision | null {

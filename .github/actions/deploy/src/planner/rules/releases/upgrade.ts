@@ -39,6 +39,8 @@ import {
   stopOperation,
 } from '../step-builders.ts';
 import { waitUntil } from '../wait-limit.ts';
+import { adviceToGoOnWithoutImage, askForImage, awaitImageOn } from './metadata-image.ts';
+import { mustStillReadNewerJournal, ownSettingsOfLeader } from './newer-journal.ts';
 import {
   goesBackASeries,
   isNewerThanDeclared,
@@ -197,13 +199,13 @@ export const saveBalancingSettingsRule: Rule = view => {
   const lacksJournalSetting = isSeriesRolledBack && !frontends.every(readsNewerJournal);
   if (!lacksSavedSettings && !lacksJournalSetting) return null;
 
-  const settings = savedSettings ?? view.world.upgrade_overrides_by_fe[view.rows?.leader ?? ''];
+  const settings = savedSettings ?? ownSettingsOfLeader(view);
   if (settings === undefined) return waitUntil(view, 'query', 'the leader reports its tablet balancing settings');
 
   const record = {
     switches: settings,
     unhealthy_tablets_before: savedSettings === null ? unhealthyTabletsAtRunStart(view) : unhealthyTabletBaseline(view),
-    reads_newer_journal: isSeriesRolledBack,
+    reads_newer_journal: isSeriesRolledBack || mustStillReadNewerJournal(view),
   };
   const steps = frontends.map(node => saveSettingsStep(node, 'they change during the release change', record));
   return runStepsDecisionOrNull('save the tablet balancing settings', steps);
@@ -303,8 +305,7 @@ export const restoreBalancingRule: Rule = view => {
   const savedSettings = savedBalancingSettings(view);
   if (savedSettings === null) return null;
 
-  // In an unfinished downgrade, a newer FE may become the leader, so the older FEs must still skip its unknown entries.
-  const reads_newer_journal = pendingVersionChange(view) !== null && view.frontends.some(readsNewerJournal);
+  const reads_newer_journal = mustStillReadNewerJournal(view);
   const wantedSettings = reads_newer_journal ? settingsWhileReleasesDiffer(view, savedSettings) : savedSettings;
   const restoring = applySettings(view, 'resume', wantedSettings, {
     title: 'restore tablet balancing and cloning',
@@ -352,19 +353,17 @@ export const checkpointMetadataAfterDowngradeRule: Rule = view => {
 const METADATA_IMAGE = 0;
 const STORAGE_IMAGE = 1;
 
-/** Asks the leader once for new images, and then waits until these FEs have them; null when they do. */
+/** Asks the leader once for new images, and then waits until these FEs have them; null when they do, or need not. */
 function writeAndAwaitImage(
   view: ClusterView,
   frontends: readonly FeNode[],
   phase: MetadataCheckpointPhase,
   reason: string,
 ): PlannerDecision | null {
+  if (view.desired.skip_metadata_image) return null;
+
   const imagesAtRequest = view.progress.images_before_checkpoint?.[phase];
-  if (imagesAtRequest === undefined) {
-    const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', phase } }];
-    const step = machineStep(null, 'image', reason, operations);
-    return runStepsDecisionOrNull('ask the leader for an image of the metadata', [step]);
-  }
+  if (imagesAtRequest === undefined) return askForImage(view, phase, reason);
 
   const frontendsWithoutNew = (image: number): FeNode[] =>
     frontends.filter(node => {
@@ -372,18 +371,15 @@ function writeAndAwaitImage(
       const idNow = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[image] ?? -1);
       return idAtRequest !== undefined && isServing(node) && idNow <= idAtRequest;
     });
-  const awaitImage = (nodes: readonly FeNode[], subject: string) => {
-    const hosts = nodes.map(({ host }) => host.address);
-    return waitUntil(view, 'image', `the new image of ${subject} is on ${hosts.join(', ')}`, nodes);
-  };
 
   const lackingMetadataImage = frontendsWithoutNew(METADATA_IMAGE);
-  if (lackingMetadataImage.length > 0) return awaitImage(lackingMetadataImage, 'the metadata');
+  if (lackingMetadataImage.length > 0)
+    return { ...awaitImageOn(view, lackingMetadataImage, 'the metadata'), advice: adviceToGoOnWithoutImage(view) };
 
   const lackingStorageImage = frontendsWithoutNew(STORAGE_IMAGE);
   if (lackingStorageImage.length === 0) return null;
 
-  const wait = awaitImage(lackingStorageImage, 'the object storage');
+  const wait = awaitImageOn(view, lackingStorageImage, 'the object storage');
   const wasGivenUp = view.progress.abandoned_waits_and_tools?.includes(wait.reason);
   return wasGivenUp ? null : { ...wait, limit_seconds: STORAGE_IMAGE_SECONDS, limit_key: null, optional: true };
 }
