@@ -35,10 +35,18 @@ import {
 } from '../planner/world/nodes/node-state.ts';
 import { isComputeService } from '../planner/world/nodes/placement.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from '../planner/world/refusal.ts';
+import { SKIP_UNKNOWN_ENTRIES } from '../planner/world/settings/journal-skipping.ts';
 import { REPLACE_ADOPTED_CONTAINER } from '../planner/world/settings/overwritten-files.ts';
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
+import {
+  adviceToPatch,
+  adviceWithoutLeader,
+  ROLL_BACK,
+  UNKNOWN_ENTRY,
+  UNREADABLE_METADATA,
+} from './refused-metadata.ts';
 import {
   addressMismatchSymptom,
   answerFromOtherClusterSymptom,
@@ -107,7 +115,6 @@ const emptyFolders: Symptom = ({ node }) => {
 
 export const LOGS = worded({ run: 'logs' }, '`logs`');
 const LOOK_AGAIN = waiting('look again in a minute');
-const SKIP_UNKNOWN = 'metadata_ignore_unknown_operation_type';
 
 const rejoinDamaged = ({ node }: NodeEvidence): RemedyPhrase =>
   phrase`run ${rejoinCommand(node, 'damaged')}: it moves the data aside, and the node copies everything from the others`;
@@ -126,10 +133,13 @@ const editedFilesAdvice = ({ node }: NodeEvidence): Advice =>
   way`Run ${dockerStop(node)} on that machine, then ${DEPLOY}: that puts the compiled files back, and starts the node.`;
 
 const unreadableDataAdvice = (evidence: NodeEvidence): Advice =>
-  anyOf(
-    way`If its release has just changed, ${revertKey('starrocks.version', 'roll back to the one that it last ran')}.`,
-    way`Otherwise ${rejoinDamaged(evidence)}.`,
-  );
+  anyOf(ROLL_BACK, way`Otherwise ${rejoinDamaged(evidence)}.`);
+
+/** An FE can rejoin only under a leader, and then replays the same journal as before. */
+const unreadableMetadataAdvice = (evidence: NodeEvidence): Advice =>
+  evidence.view.rows === null
+    ? adviceWithoutLeader(evidence)
+    : anyOf(unreadableDataAdvice(evidence), adviceToPatch(evidence));
 
 const refusedConf: Symptom = anySymptom(
   logLineSymptom(
@@ -385,24 +395,20 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_NEWER_META',
-    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/UNKNOWN Operation Type/)),
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(UNKNOWN_ENTRY)),
     cause: 'A newer release wrote a journal entry that the release of this FE cannot read.',
     advice: anyOf(
       way`${revertKey('starrocks.version', 'return to the newer release')}.`,
-      way`Or set ${worded({ edit: 'set', key: `fe_conf.${SKIP_UNKNOWN}`, value: true }, `\`${SKIP_UNKNOWN}: true\` in \`fe_conf\``)}, ${DEPLOY}, and remove it once all FEs run.`,
+      way`Or set ${worded({ edit: 'set', key: `fe_conf.${SKIP_UNKNOWN_ENTRIES}`, value: true }, `\`${SKIP_UNKNOWN_ENTRIES}: true\` in \`fe_conf\``)}, and ${DEPLOY}: that gives up the change in this entry. Remove the setting once all FEs run, and the deploy keeps it until an image has replaced the entry.`,
     ),
   },
   {
     code: 'D_META_UNREADABLE',
     symptom: symptomOnlyForNodeKind('fe', evidence =>
-      evidence.logSinceLastUp.includes('UNKNOWN Operation Type')
-        ? null
-        : logLineSymptom(
-            /load meta block\b.*failed|failed to load journal type|fail to read journal entity|Not compatible with meta version/i,
-          )(evidence),
+      logLineSymptom(UNKNOWN_ENTRY)(evidence) === null ? logLineSymptom(UNREADABLE_METADATA)(evidence) : null,
     ),
-    cause: 'It cannot read its own metadata: a file is damaged, or another release wrote it.',
-    advice: unreadableDataAdvice,
+    cause: 'It cannot read its own metadata: a file is damaged, another release wrote it, or its release has a bug.',
+    advice: unreadableMetadataAdvice,
   },
   {
     code: 'D_JOURNAL_DAMAGED',

@@ -56,6 +56,7 @@ import { KNOWN_CAUSES, LOGS } from './causes.ts';
 import { adviceOfDiagnosis, asTodo, type Diagnosis } from './diagnosis.ts';
 import { collectNodeEvidence, type NodeEvidence, unhealthyNodes } from './evidence.ts';
 import { firstLogError } from './logs.ts';
+import { diagnoseSharedError } from './shared-error.ts';
 import { containerStoppedSymptom, isInPersistentCrashLoop } from './symptoms.ts';
 
 /** The most causes to report for one node. More would only confuse the reader. */
@@ -107,7 +108,7 @@ export function diagnoseCluster(
       v.frontends.some(node => isFollower(node) && whyNodeDoesNotCount(v, node) !== null));
   const nodes = withHealthFailures(v, isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all);
   return [
-    ...diagnoseDamagedMajority(v, nodes),
+    ...diagnoseDamagedMajority(v, nodes, sick),
     ...machines,
     ...named.map(diagnoseRenamedRow),
     ...nodes,
@@ -126,16 +127,33 @@ function diagnoseLostMajority(v: ClusterView, calledLost?: CalledLost): Diagnosi
   };
 }
 
-/** An FE with damaged metadata can rejoin only under a leader, so it is as good as lost while the majority needs it. */
-function diagnoseDamagedMajority(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {
-  const mustRejoin = ({ key }: ClusterNode): boolean =>
-    found.some(
-      ({ node, code, ways_out = [] }) =>
-        node === key && (code === 'D_DROPPED' || ways_out.flat().some(one => 'run' in one && one.run === 'rejoin')),
-    );
-  const damaged = v.rows === null ? v.frontends.filter(mustRejoin) : [];
-  const lost = new Set(damaged.map(({ host }) => host.address));
-  return damaged.length === 0 || quorumByMachines(v, lost).holdsWith('possible') ? [] : [diagnoseLostMajority(v, lost)];
+/** The codes of an FE that does not start with the metadata that it has. */
+const UNUSABLE_METADATA: ReadonlySet<Diagnosis['code']> = new Set([
+  'D_DROPPED',
+  'D_META_UNREADABLE',
+  'D_JOURNAL_DAMAGED',
+]);
+
+/**
+ * An FE with damaged metadata can rejoin only under a leader, so it is as good as lost while the majority needs it. But
+ * an error that the FEs share is no sign of lost metadata.
+ */
+function diagnoseDamagedMajority(
+  v: ClusterView,
+  found: readonly Diagnosis[],
+  sick: readonly NodeEvidence[],
+): Diagnosis[] {
+  const mustRejoin = ({ code, ways_out = [] }: Diagnosis): boolean =>
+    UNUSABLE_METADATA.has(code) || ways_out.flat().some(one => 'run' in one && one.run === 'rejoin');
+  const failures = sick.flatMap(evidence => {
+    const diagnosis = found.find(one => one.node === evidence.node.key && mustRejoin(one));
+    return diagnosis === undefined || evidence.node.service.kind !== 'fe' ? [] : { evidence, diagnosis };
+  });
+
+  const lost = new Set(failures.map(({ evidence }) => evidence.node.host.address));
+  if (v.rows !== null || lost.size === 0 || quorumByMachines(v, lost).holdsWith('possible')) return [];
+
+  return [diagnoseSharedError(v, failures) ?? diagnoseLostMajority(v, lost)];
 }
 
 const diagnoseRecovery = (problem: Refusal): Diagnosis => ({

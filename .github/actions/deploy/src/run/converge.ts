@@ -7,6 +7,7 @@ import { decideNext } from '../planner/plan/next.ts';
 import { dependsOnReplicas } from '../planner/plan/replica-needs.ts';
 import { timeoutProblem } from '../planner/plan/timeout.ts';
 import { loadKindsToList, WAIT_FOR_LOADS } from '../planner/rules/loads/loads.ts';
+import { getsOtherReleaseIfCrashing } from '../planner/rules/releases/patch-without-leader.ts';
 import {
   allBackends,
   buildView,
@@ -26,7 +27,9 @@ import {
   CrashLoopDetector,
   isWaitForStep,
   nodesBeingWaitedFor,
+  RefusedMetadataDetector,
   WaitTimer,
+  withAdviceOfWait,
 } from './waits.ts';
 import { runWave } from './wave.ts';
 
@@ -81,6 +84,7 @@ class ConvergeLoop {
   readonly #records: StepRecord[] = [];
   readonly #waitTimer = new WaitTimer();
   readonly #crashLoops = new CrashLoopDetector();
+  readonly #refusedMetadata = new RefusedMetadataDetector();
   readonly #lastSeenMachines = new LastSeenMachines();
   readonly #repeatDetector = new RepeatDetector();
   /** Problems of optional steps. They do not stop the run, and are reported at its end. */
@@ -196,12 +200,14 @@ class ConvergeLoop {
         tabletDetails?.explain(problem, view) ??
         addNodeDiagnosisToProblem(this.#fleet, problem, nodesBeingWaitedFor(decision, view), view);
       const explained = await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, explaining);
-      return this.#result([explained ?? problem]);
+      return this.#result([signal.aborted ? (explained ?? problem) : withAdviceOfWait(explained ?? problem, decision)]);
     }
 
     if (!decision.may_take_days) {
-      const nodes = nodesBeingWaitedFor(decision, view);
-      const crash = await this.#crashLoops.findCrashingNode(this.#fleet, nodes, decision.limit_seconds);
+      const nodes = nodesBeingWaitedFor(decision, view).filter(node => !getsOtherReleaseIfCrashing(view, node));
+      const crash =
+        (await this.#refusedMetadata.findRefusingFrontend(this.#fleet, nodes, view)) ??
+        (await this.#crashLoops.findCrashingNode(this.#fleet, nodes, decision.limit_seconds));
       if (crash !== null)
         return this.#result([await addNodeDiagnosisToProblem(this.#fleet, crash.problem, [crash.node], view)]);
     }

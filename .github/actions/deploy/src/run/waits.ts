@@ -7,17 +7,20 @@ import type { Problem } from '../base/error.ts';
 import { diagnoseFromLog } from '../diagnose/diagnose.ts';
 import { adviceOfDiagnosis } from '../diagnose/diagnosis.ts';
 import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../diagnose/logs.ts';
+import { hasRefusedMetadata } from '../diagnose/refused-metadata.ts';
 import {
   allBackends,
   allFrontends,
   type ClusterNode,
   type ClusterView,
+  type FeNode,
   holdsNoTablets,
 } from '../planner/world/cluster-view.ts';
 import { DIAGNOSE } from '../planner/world/nodes/node-advice.ts';
 import { isDown } from '../planner/world/nodes/node-state.ts';
 import { isProxyOrMonitoringService } from '../planner/world/nodes/placement.ts';
-import type { Refusal } from '../planner/world/refusal.ts';
+import { canElectLeaderWithout } from '../planner/world/nodes/quorum.ts';
+import { planProblem, type Refusal } from '../planner/world/refusal.ts';
 import { type PlannerDecision, type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { RunningJobs } from '../remote/starrocks/loads/running-jobs.ts';
@@ -133,6 +136,48 @@ export class CrashLoopDetector {
   }
 }
 
+/**
+ * Detects FEs that have refused their metadata. Every further start does the same, so one failure suffices. After a
+ * failed join, the start script does not even exit again, but waits for a deploy.
+ */
+export class RefusedMetadataDetector {
+  /** Each FE's log is read once after each of its exits. */
+  readonly #verdicts = new Map<string, { readonly exit: string; readonly hasRefused: boolean }>();
+
+  /** Returns the first of these nodes that has refused its metadata; null if the wait can still end without them. */
+  async findRefusingFrontend(
+    fleet: Pick<FleetOperations, 'logs'>,
+    nodes: readonly ClusterNode[],
+    view: ClusterView,
+  ): Promise<{ readonly node: ClusterNode; readonly problem: Problem } | null> {
+    const refusing: FeNode[] = [];
+    for (const node of view.frontends.filter(frontend => nodes.includes(frontend)))
+      if (await this.#hasRefused(fleet, node)) refusing.push(node);
+
+    const [node] = refusing;
+    if (node === undefined || (view.rows === null && canElectLeaderWithout(view, refusing))) return null;
+
+    const message = `${node.key} has refused its metadata, so this run does not wait for it.`;
+    return { node, problem: { ...planProblem('E_NOT_READY', node.host.address, message, DIAGNOSE), step: 'wait' } };
+  }
+
+  async #hasRefused(fleet: Pick<FleetOperations, 'logs'>, node: FeNode): Promise<boolean> {
+    const { key, container } = node;
+    if (container === null || container.restarts === 0 || !isDown(node)) return false;
+
+    const exit = `${container.digest} ${container.restarts} ${container.started_at}`;
+    const verdict = this.#verdicts.get(key);
+    if (verdict?.exit === exit) return verdict.hasRefused;
+
+    const log = await fetchLog(fleet, node).catch(() => null);
+    if (log === null) return false;
+
+    const hasRefused = hasRefusedMetadata(log);
+    this.#verdicts.set(key, { exit, hasRefused });
+    return hasRefused;
+  }
+}
+
 function crashLoopProblem({ key, host, container }: ClusterNode, exitCount: number): Refusal {
   const lastExit = container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`;
   return {
@@ -195,6 +240,12 @@ export async function addNodeDiagnosisToProblem(
   const advice = causes.length === 0 ? null : anyOf(...causes, 'Then deploy again.');
   return { ...problem, message: `${problem.message}${clusterFailure}`, ...advice, detail };
 }
+
+/** A cause from a log replaces the advice of a timeout. Adds the wait's own way on again, which any cause leaves open. */
+export const withAdviceOfWait = (problem: Problem, { advice }: Extract<PlannerDecision, { kind: 'wait' }>): Problem =>
+  advice === undefined || problem.hint?.includes(advice.hint) === true
+    ? problem
+    : { ...problem, hint: anyOf(problem.hint ?? null, advice).hint };
 
 interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
   readonly readRunningJobs: (leader: string) => Promise<KnownOrUnknown<RunningJobs>>;
