@@ -38,6 +38,8 @@ export const EQUIPPED_FILES: readonly string[] = [
   'compiler/front/{as-saved,edit-class,forms,grammars,rewrite}',
   'features/backup/random-sequences',
   'planner/plan/rollout',
+  'planner/rules/releases/bad-release',
+  'planner/rules/settings/skipped-entries',
   'planner/prove/refused-stops',
   'run/{client-probes,converge}',
 ].map(pattern => `test/unit/${pattern}.test.ts`);

@@ -25,7 +25,7 @@ plan:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
     E_CANNOT_START:
-      means: "A running node would fail at its next start, so the run does not restart it."
+      means: "A node would fail at its next start, so the run does not start or restart it."
       do: "Fix what the message names."
     E_DATA_MISSING:
       means: "A data folder of a node that is to start has become empty."
@@ -922,14 +922,14 @@ diagnoses:
       means: "The metadata is incomplete."
       do: "Deploy: the FE joins again."
     D_META_UNREADABLE:
-      means: "The metadata is damaged, or another release wrote it."
-      do: "Roll back to the release that ran last, or run `rejoin` for this FE."
+      means: "The metadata is damaged, another release wrote it, or the release has a bug."
+      do: "Roll back to the release that ran last. For one FE, run `rejoin`. For all FEs, [deploy a newer patch](upgrade.md#if-a-release-is-bad)."
     D_MISPLACED:
       means: "A data folder holds the data of another node, or its own data is on another disk."
       do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
     D_NEWER_META:
       means: "A newer release wrote a journal entry that this one cannot read."
-      do: "Return to the newer release, or set `metadata_ignore_unknown_operation_type` until all FEs run."
+      do: "Return to the newer release, or set `metadata_ignore_unknown_operation_type`. A deploy that removes it first waits for an image."
     D_NODE_TYPE:
       means: "A compute node is registered as a BE, or the reverse."
       do: "Drop the wrongly registered node, and deploy."

@@ -88,7 +88,9 @@ import {
 } from '../rules/recovery/uncompared-backends.ts';
 import { refusalsOfRun } from '../rules/refusals.ts';
 import { endImageGuardRule, guardImagesRule } from '../rules/releases/image-guard.ts';
+import { stopReadingNewerJournalRule } from '../rules/releases/newer-journal.ts';
 import { saveNewestReleaseRule } from '../rules/releases/newest-release.ts';
+import { patchStuckFollowersRule } from '../rules/releases/patch-without-leader.ts';
 import {
   changeReleaseOfCrashingFollowerRule,
   checkpointMetadataAfterDowngradeRule,
@@ -106,6 +108,7 @@ import {
   rollingRestartRule,
 } from '../rules/restarts/rolling-restart.ts';
 import { firstDecisionOfRules, postponeChanges, type Rule, refuseIfAnyProblems } from '../rules/rule.ts';
+import { replaceSkippedEntriesBeforeJoinRule, replaceSkippedEntriesRule } from '../rules/settings/skipped-entries.ts';
 import {
   applyMemoryLimitsRule,
   postponeUnfixableSettingDriftRule,
@@ -176,6 +179,7 @@ function startSoundNodesRule(view: ClusterView): PlannerDecision | null {
   const hasStartedNodes = Object.keys(view.progress.started_nodes).length > 0;
   const rulesWithoutLeader = [
     refuseIfMetadataMajorityLostRule,
+    patchStuckFollowersRule,
     coldStartFollowersRule,
     changeReleaseOfCrashingFollowerRule,
     ...(hasStartedNodes ? [awaitLeaderRule] : []),
@@ -211,6 +215,7 @@ const GET_A_LEADER: readonly Rule[] = [
   moveAsideFailedBootstrapMetadataRule,
   bootstrapNewClusterRule,
   refuseIfMetadataMajorityLostRule,
+  patchStuckFollowersRule,
   coldStartFollowersRule,
   changeReleaseOfCrashingFollowerRule,
   restartOneFullFrontendRule,
@@ -236,6 +241,7 @@ const START_AND_ADD_NODES: readonly Rule[] = [
   startFrontendsThatAreDownRule,
   registerFrontendsRule,
   awaitFrontendsRule,
+  replaceSkippedEntriesBeforeJoinRule,
   // Change memory limits before adding nodes: a new node needs the memory that the others on its machine give up.
   applyMemoryLimitsRule,
   clearUncomparedBackendsRule,
@@ -252,6 +258,7 @@ const START_AND_ADD_NODES: readonly Rule[] = [
 /** Removes FEs and dead BEs, and applies the roles, settings and labels that need no rolling restart. */
 const CHANGE_MEMBERS: readonly Rule[] = [
   removeDeadFrontendsRule,
+  replaceSkippedEntriesRule,
   skipDuringReleaseChange(sqlReconcileRule('set')),
   restartFrontendsBeforeRemovingOneRule,
   changeFrontendRolesRule,
@@ -271,6 +278,7 @@ const ROLL_OUT: readonly Rule[] = [
   checkpointMetadataAfterDowngradeRule,
   saveNewestReleaseRule,
   restoreBalancingAfterReleaseChangeRule,
+  stopReadingNewerJournalRule,
   endImageGuardRule,
   drainBackendsBlockingRestartsRule,
   copyBackendDataRule,
@@ -308,6 +316,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     awaitLeaderRule,
     unblacklistHealthyBackendsRule,
     awaitStartedNodesRule,
+    replaceSkippedEntriesRule,
     restartSelectedNodesRule,
   ],
   rejoin: [refuseRejoinRule, rejoinNodeRule, unblacklistHealthyBackendsRule, awaitCopiedTabletsRule],

@@ -163,7 +163,7 @@ const sqlOperations = {
       (world.cluster.known ? world.cluster.value.frontends : [])
         .filter(row => row.alive)
         .reduce(
-          (at, row) => updateMachine(at, row.host, machine => updateFeData(machine, withNewImage)),
+          (at, row) => updateMachine(at, row.host, machine => updateFeData(machine, fe => withNewImage(fe, world))),
           withWriterOfNewImage(world),
         ),
   }),
@@ -262,8 +262,11 @@ function withImageSetting(world: World, value: boolean, count: number): World {
   };
 }
 
-const withNewImage = (fe: FeData): FeData => ({
+const withNewImage = (fe: FeData, { cluster }: World): FeData => ({
   ...fe,
-  image_journal_id: (fe.image_journal_id ?? 0) + 1,
+  image_journal_id: Math.max(
+    (fe.image_journal_id ?? 0) + 1,
+    ...(cluster.known ? cluster.value.frontends.map(row => row.replayed_journal_id) : []),
+  ),
   ...(fe.shared_data && { storage_image_journal_id: (fe.storage_image_journal_id ?? 0) + 1 }),
 });
