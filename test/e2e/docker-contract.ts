@@ -49,6 +49,15 @@ export function dockerContract(machine: () => Machine): void {
     expect((await docker('image', 'inspect', '--format', '{{.Id}}', 'no/such:1.0.0')).code).toBe(1);
   });
 
+  it('`docker run` runs a script in an image that it gets by its id, and passes on its exit code', async () => {
+    const image = (await docker('image', 'inspect', '--format', '{{.Id}}', IMAGE)).stdout.trim();
+    const run = (script: string) =>
+      docker('run', '--rm', '--network', 'none', '--entrypoint', 'bash', image, '-c', script);
+
+    expect((await run('bash /opt/starrocks/fe/bin/show_fe_version.sh')).stdout).toMatch(/^Build version: 3\.3\.18$/m);
+    expect((await run('bash /opt/starrocks/be/bin/show_be_version.sh')).code).toBe(127);
+  });
+
   it('`compose config` accepts a valid file and refuses one with an unknown key', async () => {
     const check = () => compose('config', '-q');
     expect((await check()).code).toBe(0);

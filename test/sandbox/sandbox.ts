@@ -304,7 +304,7 @@ export class Sandbox {
       folder,
       address,
       port: DOCKER_PORT,
-      available: image => this.#kindOf(image) !== null || isTool(image),
+      published: image => this.#ownImages.get(image) ?? (this.#kindOf(image) !== null || isTool(image) ? image : null),
       unpack: async (image, root) => {
         const kind = this.#kindOf(image);
         if (kind !== null) installKind(root, kind, image.split(':').at(-1) ?? this.#version, this.#bundles);
@@ -355,6 +355,13 @@ export class Sandbox {
     mkdirSync(join(folder, 'machine/etc'), { recursive: true });
     symlinkSync(join(folder, 'etc/hosts'), join(folder, 'machine/etc/hosts'));
     writeFileSync(join(bin, 'getent'), KNOWS_NAMES, { mode: 0o755 });
+  }
+
+  readonly #ownImages = new Map<string, string>();
+
+  /** Pushes an own image with the FE or BE of a release. A host that has pulled this reference before keeps what it has. */
+  publishImage(reference: string, kind: 'fe' | 'be', release: string): void {
+    this.#ownImages.set(reference, `starrocks/${kind}-ubuntu:${release}`);
   }
 
   #kindOf(image: string): 'fe' | 'be' | null {

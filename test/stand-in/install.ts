@@ -31,8 +31,8 @@ export async function installStandIn(root: string, options: InstallOptions): Pro
 export type Kind = 'fe' | 'be';
 
 const scripts: Readonly<Record<Kind, readonly string[]>> = {
-  fe: ['start_fe.sh', 'common.sh'],
-  be: ['start_be.sh', 'start_cn.sh', 'start_backend.sh', 'common.sh'],
+  fe: ['start_fe.sh', 'show_fe_version.sh', 'common.sh'],
+  be: ['start_be.sh', 'start_cn.sh', 'start_backend.sh', 'show_be_version.sh', 'common.sh'],
 };
 
 function install(root: string, version: string, bundles: StandInBundles): void {

@@ -1,5 +1,6 @@
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { isAbsolute, join } from 'node:path';
 import { configText, DockerError, type Rendered, readCompose } from './compose-file.ts';
@@ -11,12 +12,18 @@ export interface EngineOptions {
   /** The address where the sandbox's `docker` finds the engine. */
   readonly address: string;
   readonly port: number;
-  /** Creates a container's root from an image; throws if no registry has the image. */
-  readonly unpack: (image: string, root: string) => Promise<void>;
-  readonly available: (image: string) => boolean;
+  /** Returns the content that a registry has under this reference now, as the name of a usual image; null if it has none. */
+  readonly published: (reference: string) => string | null;
+  /** Creates a container's root from such content. */
+  readonly unpack: (content: string, root: string) => Promise<void>;
   readonly entrypoint: (image: string) => readonly string[];
   readonly env: (root: string) => Readonly<Record<string, string>>;
   readonly started: Surroundings['started'];
+}
+
+interface PulledImage {
+  readonly id: string;
+  readonly content: string;
 }
 
 interface Answer {
@@ -34,7 +41,8 @@ const ok = (stdout = ''): Answer => ({ code: 0, stdout, stderr: '' });
 export class Engine {
   readonly #options: EngineOptions;
   readonly #containers = new Map<string, Container>();
-  readonly #pulled = new Set<string>();
+  /** By reference and by id. An image stays when its tag moves to another one. */
+  readonly #pulled = new Map<string, PulledImage>();
   /** Settings of docker with which images were pulled. */
   readonly logins = new Set<string>();
   #server: Server | null = null;
@@ -122,6 +130,8 @@ export class Engine {
         return this.#imageInspect(rest);
       case 'pull':
         return this.#pull(rest);
+      case 'run':
+        return this.#runOnce(rest);
       case 'stop':
         return this.#each(rest, container => container.stop());
       case 'restart':
@@ -222,18 +232,46 @@ export class Engine {
     const missing = images.filter(image => !this.#pulled.has(image));
     return {
       code: missing.length === 0 ? 0 : 1,
-      stdout: images.flatMap(image => (missing.includes(image) ? [] : [`${imageId(image)}\n`])).join(''),
+      stdout: images.flatMap(image => (missing.includes(image) ? [] : [`${this.#image(image).id}\n`])).join(''),
       stderr: missing.map(image => `Error response from daemon: No such image: ${image}\n`).join(''),
     };
   }
 
   #pull(args: readonly string[]): Answer {
     const image = one(args.filter(word => word !== '--quiet'));
-    if (!this.#options.available(image)) {
+    const content = this.#options.published(image);
+    if (content === null) {
       throw new DockerError(`Error response from daemon: manifest for ${image} not found: manifest unknown`);
     }
-    this.#pulled.add(image);
+    const pulled = { id: imageId(image === content ? image : `${image} ${content}`), content };
+    this.#pulled.set(image, pulled).set(pulled.id, pulled);
     return ok(`${image}\n`);
+  }
+
+  #image(name: string): PulledImage {
+    const image = this.#pulled.get(name);
+    if (image === undefined) throw new DockerError(`Error response from daemon: No such image: ${name}`, 125);
+    return image;
+  }
+
+  /** Runs a script in a container without network and mounts, which is removed afterwards. */
+  async #runOnce(args: readonly string[]): Promise<Answer> {
+    const [name = '', , script = ''] = args.slice(5);
+    only(args, ['--rm', '--network', 'none', '--entrypoint', 'bash', name, '-c', script], '');
+    const { content } = this.#image(name);
+
+    const root = mkdtempSync(join(this.#options.folder, 'run-'));
+    try {
+      await this.#options.unpack(content, root);
+      const words = ['-c', script.replaceAll('/opt/starrocks', root)];
+      return await new Promise(resolve =>
+        execFile('bash', words, { cwd: root, env: this.#options.env(root) }, (error, stdout, stderr) =>
+          resolve({ code: error === null ? 0 : Number(error.code ?? 137), stdout, stderr }),
+        ),
+      );
+    } finally {
+      rmSync(root, { recursive: true });
+    }
   }
 
   async #exec([name = '', ...words]: readonly string[], input = ''): Promise<Answer> {
@@ -321,15 +359,16 @@ export class Engine {
       this.#pull([service.image]);
     }
     const there = this.#containers.get(service.container);
-    if (!anew && there !== undefined && there.service.definition === service.definition) return there;
+    const { id, content } = this.#image(service.image);
+    if (!anew && there?.service.definition === service.definition && there.imageId === id) return there;
     await there?.stop();
     const root = containerRoot(this.#options.folder, service.container);
     rmSync(root, { recursive: true, force: true });
     mkdirSync(root, { recursive: true });
-    await this.#options.unpack(service.image, root);
+    await this.#options.unpack(content, root);
     const { env, entrypoint, started } = this.#options;
-    const around = { root, env: env(root), entrypoint: entrypoint(service.image), started };
-    const container = new Container(service, imageId(service.image), around);
+    const around = { root, env: env(root), entrypoint: entrypoint(content), started };
+    const container = new Container(service, id, around);
     this.#containers.set(service.container, container);
     return container;
   }
