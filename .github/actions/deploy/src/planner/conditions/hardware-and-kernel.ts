@@ -1,4 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { isNamedLikeOfficialImage } from '#compiler/releases/image-names.ts';
 import { nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,
@@ -48,10 +49,15 @@ export const HAS_AVX2 = conditionFromShellProbes({
   factCommands: {
     avx2: 'if [ "$(uname -m)" != x86_64 ]; then echo -; elif grep -qw avx2 /proc/cpuinfo; then echo yes; else echo no; fi',
   },
-  findFault: ({ avx2 }, { host }) => avx2 === 'no' && `The processor of ${host.address} has no AVX2.`,
-  whyItMatters: 'A BE is built for AVX2, and crashes at once without it.',
+  findFault: ({ avx2 }, { host }) => {
+    if (avx2 !== 'no') return false;
+    // Nobody knows what an own build needs. The deploy runs it once before any node stops, to ask for its release.
+    const hasOfficialImage = host.be.some(({ image }) => isNamedLikeOfficialImage(image));
+    return hasOfficialImage ? `The processor of ${host.address} has no AVX2.` : null;
+  },
+  whyItMatters: 'The official BE image is built for AVX2, and crashes at once without it.',
   fix: {
-    todo: 'Give the virtual machine the processor type "host", or move the BE to another machine',
+    todo: 'Give the virtual machine the processor type "host", move the BE to another machine, or set `images.be` to an own build without AVX2, under another name or tag',
     command: 'grep -c avx2 /proc/cpuinfo',
   },
 });
