@@ -2,6 +2,7 @@ import { shortIpv6, splitPort } from '../contract/address.ts';
 import type { RegistryLogin } from '../contract/cluster-json.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { auxiliaryServiceKinds } from '../monitoring/service-kinds.ts';
+import { releaseClaimedByTag } from '../releases/image-names.ts';
 import {
   findReleaseSeries,
   isAtLeast,
@@ -247,7 +248,7 @@ function checkImage(image: Located<string>, version: string | undefined): Cluste
       },
     ];
   }
-  const release = /^\d+\.\d+\.\d+(-rc\d+)?/.exec(reference.exec(value)?.groups?.['tag'] ?? '')?.[0];
+  const release = releaseClaimedByTag(value);
   const unusable = UNUSABLE_RELEASES.get(release ?? '');
   if (unusable !== undefined && release !== version) {
     return [
@@ -259,13 +260,13 @@ function checkImage(image: Located<string>, version: string | undefined): Cluste
       },
     ];
   }
-  if (version === undefined || release === undefined || release === version) return [];
+  if (version === undefined || release === null || release === version) return [];
   return [
     {
       code: 'W_IMAGE_VERSION',
       at,
       message: `The image is tagged ${release}, but \`starrocks.version\` is ${version}.`,
-      hint: 'Write the same release in both places: a deploy compares the running version with `starrocks.version`.',
+      hint: 'Write the same release in both places: a deploy is refused if the image brings another one.',
     },
   ];
 }

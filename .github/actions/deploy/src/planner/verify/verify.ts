@@ -1,11 +1,11 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { anyOf } from '#compiler/health/way-out.ts';
-import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import {
   type ClusterView,
   frontendRoleDiffers,
   isFrontend,
+  observedReleases,
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../world/cluster-view.ts';
@@ -28,6 +28,7 @@ import {
   undeclaredMembers,
 } from '../world/nodes/unmatched-members.ts';
 import { isMajorityLost, lostMajorityProblem } from '../world/recovery/lost-majority.ts';
+import { releaseInVersion } from '../world/releases/image-releases.ts';
 import {
   errorAnswerOf,
   findNodeContainer,
@@ -244,10 +245,13 @@ function identities(desired: ClusterJson, after: World, rows: ClusterStatusRows)
   );
 }
 
-function wrongVersion(node: string, desired: ClusterJson, version: string | null): Deviation[] {
-  if (version === null || releaseWithoutBuild(version) === desired.version) return [];
+function wrongVersion({ desired, frontends, backends }: ClusterView, key: string, version: string | null): Deviation[] {
+  if (version === null || releaseInVersion(version) === desired.version) return [];
+  const node = [...frontends, ...backends].find(one => one.key === key);
+  if (node !== undefined && observedReleases(node).reported === desired.version) return [];
+
   const hint = 'Deploy again. If the image has a tag or digest of its own, write its version into cluster.yaml.';
-  return [finding('wrong-version', node, desired.version, version, hint)];
+  return [finding('wrong-version', key, desired.version, version, hint)];
 }
 
 /**
@@ -303,7 +307,7 @@ function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: Clust
   ];
   // The row of a dead FE shows values from before it died, and its ErrMsg explains nothing (seen on a real FE).
   if (!row.alive) return [...found, dead(node, host, '')];
-  return [...found, ...wrongVersion(node, v.desired, row.version), ...notJoined(node, row)];
+  return [...found, ...wrongVersion(v, node, row.version), ...notJoined(node, row)];
 }
 
 function wrongRole(node: string, fe: FeService, row: FrontendRow): Deviation[] {
@@ -337,7 +341,7 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
     ...sqlManagedConfigDeviations(v, node),
   ];
   if (!row.alive) return [...found, dead(node, host, row.err_msg)];
-  return [...found, ...wrongVersion(node, v.desired, row.version)];
+  return [...found, ...wrongVersion(v, node, row.version)];
 }
 
 /** Whether an undeclared row may belong to this node. `undeclared` reports that row. */

@@ -90,7 +90,27 @@ export const machineOperations = {
     nameInErrors: 'pulling the image',
     machineAfter: (machine, { image }) => ({
       ...machine,
-      image_ids_by_reference: { ...machine.image_ids_by_reference, [image]: 'pulled' },
+      image_ids_by_reference: {
+        ...machine.image_ids_by_reference,
+        [image]: machine.image_ids_by_reference[image] ?? `pulled ${image}`,
+      },
+    }),
+  }),
+  /** Have the StarRocks in an image print its version, in a container of its own, and save the answer on the machine. */
+  askRelease: kind<{
+    /** A declared reference, or the id of a container's image. */
+    readonly image: string;
+    readonly node_kind: 'fe' | 'be';
+    /** The answer with which a plan goes on. */
+    readonly expected_release: string;
+  }>({
+    nameInErrors: 'asking the image for its release',
+    machineAfter: (machine, { image, expected_release }) => ({
+      ...machine,
+      versions_by_image_id: {
+        [machine.image_ids_by_reference[image] ?? image]: expected_release,
+        ...machine.versions_by_image_id,
+      },
     }),
   }),
   /** Move the service's files and the shared files into place, and run `docker compose up -d --no-deps SERVICE`. */

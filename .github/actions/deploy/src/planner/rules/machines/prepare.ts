@@ -16,25 +16,40 @@ import { handMadeContainerOf } from '../../world/machines/observed-machine.ts';
 import { isContainerRunning } from '../../world/nodes/node-state.ts';
 import type { Operation } from '../../world/operation.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
+import { type AskRelease, questionsBeforeImageChange } from '../releases/ask-images.ts';
 import { keepsOldContainerDefinition } from '../releases/upgrade.ts';
 import { runStepsDecisionOrNull } from '../rule.ts';
 import { filesReplaceableWithoutRestart } from '../settings/without-restart.ts';
 import { machineStep, pullImageOperation, uploadFilesOperation } from '../step-builders.ts';
 
-/** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
+/**
+ * Uploads files, pulls images and asks them for their release everywhere before the first node stops, so that a failure
+ * takes no service down.
+ */
 export function uploadFilesAndPullImagesRule(view: ClusterView): PlannerDecision | null {
   const chosenNodes = [...view.frontends, ...view.backends].filter(isSelectedAndReachable);
-  const unpreparedNodes = chosenNodes.filter(node => needsImage(view, node) || needsUpload(view, node));
+  const startingNodes = chosenNodes.filter(node => mayStartWithNewDefinition(view, node));
+  const questionsByAddress = groupBy(questionsBeforeImageChange(view, chosenNodes, startingNodes), ({ host }) => host);
+
+  const unpreparedNodes = chosenNodes.filter(
+    node => needsImage(view, node) || needsUpload(view, node) || questionsByAddress.has(node.host.address),
+  );
   const nodesByAddress = groupBy(unpreparedNodes, node => node.host.address);
 
   const steps = view.desired.hosts.flatMap(
-    host => prepareStep(view, host, nodesByAddress.get(host.address) ?? []) ?? [],
+    host =>
+      prepareStep(view, host, nodesByAddress.get(host.address) ?? [], questionsByAddress.get(host.address) ?? []) ?? [],
   );
   return runStepsDecisionOrNull('upload the files and pull the images', steps);
 }
 
 /** Returns the step that brings to the machine what these of its nodes lack; null if there are no such nodes. */
-function prepareStep(view: ClusterView, host: CompiledHost, nodes: readonly (FeNode | BeNode)[]): Step | null {
+function prepareStep(
+  view: ClusterView,
+  host: CompiledHost,
+  nodes: readonly (FeNode | BeNode)[],
+  questions: readonly AskRelease[],
+): Step | null {
   const machine = nodes[0]?.machine;
   if (machine == null) return null;
 
@@ -53,7 +68,8 @@ function prepareStep(view: ClusterView, host: CompiledHost, nodes: readonly (FeN
     operations.push(pullImageOperation(host, image));
   }
 
-  return machineStep(host.address, 'prepare', reasons.join(', '), operations);
+  const reason = reasons.join(', ') || 'the release of an image is unknown';
+  return machineStep(host.address, 'prepare', reason, [...operations, ...questions]);
 }
 
 /** Whether this run may start or restart the node with its declared container definition. */

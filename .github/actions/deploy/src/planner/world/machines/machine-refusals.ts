@@ -75,6 +75,7 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
       return machine.reboot_phase === 'due' ? null : 'no reboot is planned';
     case 'stage':
     case 'pull':
+    case 'askRelease':
     case 'writeState':
     case 'writeSwitches':
     case 'writeUncompared':

@@ -80,6 +80,8 @@ export interface ObservedMachine {
   readonly memory_bytes: number;
   /** Image id by declared image reference; null if the machine does not have the image. */
   readonly image_ids_by_reference: Readonly<Record<string, string | null>>;
+  /** The version that each image has printed when a run asked it, by image id; '' if it printed none. */
+  readonly versions_by_image_id?: Readonly<Record<string, string>>;
   /** The run that holds the lock now. */
   readonly lock: LockOwner | null;
   /**

@@ -218,6 +218,7 @@ export function parseObservedMachine(
     ...(text('former') !== '' && { disks_of_old_folders: parseFormerDisks(text('former'), text('former-df')) }),
     memory_bytes: Number(memory) * 1024,
     image_ids_by_reference: { ...before.image_ids_by_reference, ...imagesOf(text('images')) },
+    ...(found('image-versions') !== null && { versions_by_image_id: versionsOf(text('image-versions')) }),
     lock: found('lock') === null ? null : lockOf(text('lock')),
     ...rebootOf(text('reboot'), Number(clock)),
     ...(isThisMachine(text('boot')) && { is_runner_machine: true }),
@@ -337,6 +338,10 @@ const imagesOf = (text: string): Record<string, string | null> =>
       return [reference, id === '' ? null : id];
     }),
   );
+
+/** Parses state/image-versions, whose lines are `<image id> <version>`. */
+const versionsOf = (text: string): Record<string, string> =>
+  Object.fromEntries([...text.matchAll(/^(sha256:\S+) ([\w.-]*)$/gm)].map(([, id, version]) => [id, version]));
 
 const lockOf = (text: string): LockOwner => ({
   run: '',

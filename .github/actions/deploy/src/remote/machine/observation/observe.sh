@@ -191,6 +191,7 @@ report_state_notes() {
   fi
   if [ -s state/declined ]; then read_text state/declined && fact declined "$text"; fi
   if [ -s state/changing ]; then read_text state/changing && fact changing "$text"; fi
+  if [ -s state/image-versions ]; then read_text state/image-versions && fact image-versions "$text"; fi
   if [ -s state/live ]; then read_text state/live && fact live "$text"; fi
   if [ -r state/definitions ]; then read_text state/definitions && fact definitions "$text"; fi
 }

@@ -154,6 +154,13 @@ const CAUSES: readonly Cause[] = [
   },
   ...DOCKER_CAUSES,
   {
+    errorPattern: /^E_NO_AVX2/m,
+    code: 'E_NO_AVX2',
+    message: host =>
+      `The StarRocks in the image needs instructions that the processor of ${host.address} lacks, such as AVX2`,
+    hint: 'Build the image for that processor, for example with `--without-avx2`. Or give the virtual machine the processor type "host".',
+  },
+  {
     errorPattern: /no such image/i,
     code: 'E_IMAGE',
     message: host => `The image has gone from ${host.address} during this run`,

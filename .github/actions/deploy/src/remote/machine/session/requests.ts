@@ -21,6 +21,7 @@ import leaveDataScript from '../disks/leave-data.sh';
 import moveDataScript from '../disks/move-data.sh';
 import rebootScript from '../machines/reboot.sh';
 import adoptScript from '../nodes/adopt.sh';
+import askReleaseScript from '../releases/ask-release.sh';
 import liveScript from '../settings/live.sh';
 import { NodeSecrets, type SecretsFile } from '../settings/node-secrets.ts';
 import notesScript from './notes.sh';
@@ -86,6 +87,7 @@ type Words<Kind> = (
 const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   stage: (_, { digest, files }) => [digest, files.map(file => `${file.sha256}  ${file.path}\n`).join('')],
   pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
+  askRelease: ({ image, node_kind }) => [image, node_kind],
   activate: (operation, host, deployed) => [
     operation.service,
     operation.expected_digest ?? '',
@@ -214,7 +216,15 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
  * Shell scripts for rare operations. They are not loaded when a machine's shell starts, but sent with each request that
  * needs them.
  */
-export const ON_DEMAND_SCRIPTS = [adoptScript, leaveDataScript, liveScript, moveDataScript, notesScript, rebootScript];
+export const ON_DEMAND_SCRIPTS = [
+  adoptScript,
+  askReleaseScript,
+  leaveDataScript,
+  liveScript,
+  moveDataScript,
+  notesScript,
+  rebootScript,
+];
 
 /**
  * Turns an operation into a request for the shell on a machine (session.sh): its name, arguments and standard input.
