@@ -1,10 +1,12 @@
 /**
  * Everything that depends on a StarRocks release, read on 2026-12-24 in its release notes, its documentation
- * (deployment/upgrade.md, deployment/downgrade.md) and its source. To support a new release, change this file.
+ * (deployment/upgrade.md, deployment/downgrade.md) and its source. test/docs/new-release.md says how to add a release.
  */
 
+import knownSeries from './release-series.json' with { type: 'json' };
+
 /** A minor release with all its patches. */
-interface ReleaseSeries {
+export interface ReleaseSeries {
   readonly name: string;
   readonly newestPatch: string;
   /** Day of the newest patch, ISO 8601. */
@@ -21,18 +23,7 @@ interface ReleaseSeries {
 /**
  * All known minor versions of StarRocks. The order is from old to new, and upgrades must follow it without skipping.
  */
-export const RELEASE_SERIES: readonly ReleaseSeries[] = [
-  { name: '2.5', newestPatch: '2.5.22', newestPatchDate: '2024-06-20', maintained: false, javaVersion: 11 },
-  { name: '3.0', newestPatch: '3.0.9', newestPatchDate: '2024-01-02', maintained: false, javaVersion: 11 },
-  { name: '3.1', newestPatch: '3.1.17', newestPatchDate: '2025-01-03', maintained: false, javaVersion: 11 },
-  { name: '3.2', newestPatch: '3.2.16', newestPatchDate: '2025-04-30', maintained: false, javaVersion: 11 },
-  { name: '3.3', newestPatch: '3.3.22', newestPatchDate: '2026-01-27', maintained: false, javaVersion: 11 },
-  { name: '3.4', newestPatch: '3.4.10', newestPatchDate: '2026-01-12', maintained: false, javaVersion: 11 },
-  { name: '3.5', newestPatch: '3.5.21', newestPatchDate: '2026-09-08', maintained: true, javaVersion: 17 },
-  { name: '4.0', newestPatch: '4.0.18', newestPatchDate: '2026-11-13', maintained: true, javaVersion: 17 },
-  { name: '4.1', newestPatch: '4.1.8', newestPatchDate: '2026-11-18', maintained: true, javaVersion: 17 },
-  { name: '4.2', newestPatch: '4.2.0', newestPatchDate: '2026-11-27', maintained: true, javaVersion: 21 },
-];
+export const RELEASE_SERIES: readonly ReleaseSeries[] = knownSeries;
 
 /** The release for a new cluster: its series has had several patches, and it can be downgraded. */
 export const RECOMMENDED_RELEASE = '4.1.8';
@@ -97,12 +88,32 @@ export const DOWNGRADE_LIMITS: readonly DowngradeLimit[] = [
   { sinceRelease: '4.2.0', targetSeries: '4.1', lowestRelease: '4.1.9' },
 ];
 
+/** A downgrade that StarRocks allows only after checks by a person, so that no deploy does it. */
+export interface ManualDowngrade {
+  /** The first series whose metadata needs the checks before any older series reads it. */
+  readonly sinceSeries: string;
+  /** Why a deploy refuses, as a clause without a full stop. */
+  readonly why: string;
+}
+
+export const MANUAL_DOWNGRADES: readonly ManualDowngrade[] = [
+  {
+    sinceSeries: '3.3',
+    why: 'all schema changes must be finished and forgotten before 3.2 can read the metadata, which only a person can check',
+  },
+];
+
 /** The first release with each behaviour. */
 export const FIRST_RELEASE_BY_FEATURE = {
   /**
    * FEs write the image of their metadata only to `image/v2`, and no longer also to `image` (GlobalStateMgr.saveImage).
    */
   imageInV2Only: '3.5.0',
+  /**
+   * The leader lets another FE write the image of the metadata, unless `checkpoint_only_on_leader` is on
+   * (CheckpointController.getWorkers).
+   */
+  followerWritesImage: '3.4.0',
   /** A cluster on object storage can write snapshots of itself. */
   clusterSnapshots: '3.4.2',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */
@@ -185,6 +196,17 @@ export const seriesOf = (release: string): string => release.split('.').slice(0,
 /** Returns the entry of `RELEASE_SERIES` for a release's minor version, such as 4.1; undefined if there is none. */
 export const findReleaseSeries = (release: string): ReleaseSeries | undefined =>
   RELEASE_SERIES.find(({ name }) => name === seriesOf(release));
+
+/** The newest series in `RELEASE_SERIES`, such as `4.2`. */
+export const NEWEST_KNOWN_SERIES: string = RELEASE_SERIES.at(-1)?.name ?? '';
+
+/** Whether the release belongs to this series or to a later one. A release candidate belongs to its series. */
+export const isOfSeriesOrLater = (release: string, series: string): boolean =>
+  isAtLeast(`${seriesOf(release)}.0`, `${series}.0`);
+
+/** Whether the series of this release is newer than the table, so that none of its limits and settings are known. */
+export const isOfUnknownSeries = (release: string): boolean =>
+  isRelease(release) && seriesOf(release) !== NEWEST_KNOWN_SERIES && isOfSeriesOrLater(release, NEWEST_KNOWN_SERIES);
 
 /**
  * Returns the two series around a release whose own series StarRocks has left out, such as 3.5 and 4.0 for 3.6.0. Returns

@@ -49,6 +49,7 @@ import {
   sqlManagedConfigDeviations,
   unreadableSettingDeviations,
 } from './service-deviations.ts';
+import { strandedFrontendDeviations } from './stranded-frontends.ts';
 import { unexpectedMemberChanges } from './unexpected-changes.ts';
 
 /**
@@ -72,6 +73,7 @@ export function verifyCluster(
       ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
       ...lostDataDeviations(own, after),
       ...overwrittenFileDeviations(v),
+      ...strandedFrontendDeviations(v),
       ...healthDeviations(readOnlyView(own, after)),
       ...down.filter(
         ({ node, hint }) =>
@@ -88,6 +90,7 @@ export function verifyCluster(
     ...balanceHeld(desired, after),
     ...blacklistDeviations(v),
     ...identities(own, after, rows),
+    ...strandedFrontendDeviations(v),
     ...overwrittenFileDeviations(v),
     ...lostDataDeviations(own, after),
     ...hosts.flatMap(host => [

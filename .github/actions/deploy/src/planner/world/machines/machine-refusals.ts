@@ -78,6 +78,8 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'askRelease':
     case 'writeState':
     case 'writeSwitches':
+    case 'writeImageGuard':
+    case 'writeNewestRelease':
     case 'writeUncompared':
     case 'writeLoads':
     case 'writeDrain':
