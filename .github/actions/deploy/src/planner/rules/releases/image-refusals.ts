@@ -169,7 +169,7 @@ function adviceToCatchUp(view: ClusterView, node: ClusterNode, release: string):
 
   const { image } = frontend.container;
   const edits = phrase`${setRelease(between)}, ${setImage('be', `an image of ${between}`)}, ${setImage('fe', image, image)}`;
-  return way`The FEs run ${frontendRelease}, and the BEs must catch up one series at a time. ${edits}, and ${DEPLOY}. Continue from there to ${frontendRelease}.`;
+  return way`The FEs run ${frontendRelease}, and the BEs must catch up one series at a time. ${edits}, and ${DEPLOY}. That deploy still reports the FEs as too new. Continue from there to ${frontendRelease}.`;
 }
 
 /**
