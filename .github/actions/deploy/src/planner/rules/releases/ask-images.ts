@@ -3,7 +3,7 @@ import type { ClusterNode, ClusterView } from '../../world/cluster-view.ts';
 import { isAnswering } from '../../world/nodes/node-state.ts';
 import type { Operation } from '../../world/operation.ts';
 import { type ImageOnMachine, versionAnsweredBy } from '../../world/releases/image-releases.ts';
-import { releaseAt } from './release-turns.ts';
+import { releaseAt } from '../../world/releases/running-release.ts';
 
 /* Decides which images a run asks for their release. A run that gives no node another image asks none. */
 

@@ -18,12 +18,12 @@ import { isContainerRunning, isServing } from '../../world/nodes/node-state.ts';
 import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import { releaseAnsweredBy, releaseInImage } from '../../world/releases/image-releases.ts';
+import { setRelease } from '../../world/releases/metadata-writer.ts';
+import { releaseAt } from '../../world/releases/running-release.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from '../rule.ts';
 import { machineStep, pullImageOperation } from '../step-builders.ts';
 import { declaredImageOf, isUnasked, questionToDeclaredImage, wouldGetOtherImage } from './ask-images.ts';
-import { setRelease } from './release-refusals.ts';
-import { releaseAt } from './release-turns.ts';
 
 /*
  * All other rules take the declared image for the declared release. This file refuses a run for which that is not true.
