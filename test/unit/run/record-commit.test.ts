@@ -24,7 +24,7 @@ async function eventsInPlan(planned: object[], operations: object[]) {
   return events;
 }
 
-const PREPARATIONS = ['stage', 'pull', 'tryVolume'];
+const PREPARATIONS = ['stage', 'pull', 'askRelease', 'tryVolume'];
 
 it.each(Object.keys(machineOperations).filter(kind => !PREPARATIONS.includes(kind)))(
   'a deploy records its commit before the operation %s',
@@ -36,7 +36,7 @@ it.each(SQL_STATEMENT_KINDS)('a deploy records its commit before the statement %
 );
 
 it('a deploy that has only prepared records no commit', async () =>
-  expect(await eventsOf(...PREPARATIONS.map(kind => ({ kind })))).toEqual(['run', 'run', 'run']));
+  expect(await eventsOf(...PREPARATIONS.map(kind => ({ kind })))).toEqual(['run', 'run', 'run', 'run']));
 
 it('beside an activation, which records the commit itself, only the parts of a restart need no record', async () => {
   const operations: { kind: string; statement?: { kind: string } }[] = [

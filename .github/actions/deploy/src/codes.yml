@@ -129,6 +129,9 @@ plan:
     E_VERSION_AWAY:
       means: "An upgrade or rollback needs every machine, and one cannot be checked."
       do: "Bring that machine back. If it is gone for good, replace it in cluster.yaml."
+    E_VERSION_IMAGE:
+      means: "An image in `images` brings another release than `starrocks.version`, or does not tell which."
+      do: "Write the same release in both places. See [own images](containers.md#your-own-images)."
     E_VERSION_MIXED:
       means: "The nodes run several releases, and `cluster.yaml` asks for yet another."
       do: "Set `starrocks.version` to one of the running releases, and deploy that first."

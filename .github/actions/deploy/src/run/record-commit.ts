@@ -13,7 +13,7 @@ type Scope = Pick<RunOptions, 'desired' | 'request'>;
 type Waves = Pick<Plan, 'waves'>;
 
 /** These operations leave nothing that an outdated checkout could undo. */
-const ONLY_PREPARES: ReadonlySet<Operation['kind']> = new Set(['stage', 'pull', 'tryVolume']);
+const ONLY_PREPARES: ReadonlySet<Operation['kind']> = new Set(['stage', 'pull', 'askRelease', 'tryVolume']);
 
 /** A restart with new files records the commit on its own machine, and the operations around it leave no lasting change. */
 const PARTS_OF_RESTART: ReadonlySet<Operation['kind'] | SqlStatement['kind']> = new Set([

@@ -88,6 +88,7 @@ import {
 } from '../rules/recovery/uncompared-backends.ts';
 import { refusalsOfRun } from '../rules/refusals.ts';
 import { endImageGuardRule, guardImagesRule } from '../rules/releases/image-guard.ts';
+import { withCheckedImages } from '../rules/releases/image-refusals.ts';
 import { stopReadingNewerJournalRule } from '../rules/releases/newer-journal.ts';
 import { saveNewestReleaseRule } from '../rules/releases/newest-release.ts';
 import { patchStuckFollowersRule } from '../rules/releases/patch-without-leader.ts';
@@ -144,7 +145,7 @@ function decideForNodes(view: ClusterView): PlannerDecision {
       : decideForUnblockedParts(skipped, unblockedView);
   if (proposed === null) return { kind: 'done' };
 
-  const decision = withGuardedStops(view, proposed);
+  const decision = withCheckedImages(view, withGuardedStops(view, proposed));
 
   // A deploy is done when only postponed changes are left. A repair command refuses instead.
   const isDeployDone = intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;

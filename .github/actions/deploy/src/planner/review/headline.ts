@@ -4,6 +4,7 @@ import { seriesOf } from '#compiler/releases/release-table.ts';
 import type { ParallelStepWave } from '../plan/plan.ts';
 import { expectedSeconds } from '../plan/timeline.ts';
 import { recoveryDangers } from '../rules/recovery/recovery-losses.ts';
+import { doubtfulTagWarnings } from '../rules/releases/image-refusals.ts';
 import { pendingVersionChange } from '../rules/releases/release-turns.ts';
 import { upgradeWarnings } from '../rules/releases/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
@@ -151,6 +152,7 @@ export function rolloutDangers(
     ...(steps.some(({ action }) => action === 'found') ? secondClusterDangers(world) : []),
     ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? seriesChange(v) : noWayBack),
     ...(progress === 'planned' ? [...unknownReleaseDangers(v, steps), ...objectStorageDangers(v, steps)] : []),
+    ...(progress === 'planned' ? doubtfulTagWarnings(v) : []),
     ...lostSettings(v, steps),
     ...replicaDangers(v, steps),
   ];

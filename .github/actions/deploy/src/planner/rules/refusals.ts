@@ -59,6 +59,7 @@ import { foreignDataProblems, misplacedDataProblems } from './disks/wrong-data.t
 import { clonedMachineProblems } from './machines/clones.ts';
 import { addressChangeProblems } from './machines/new-address.ts';
 import { unfinishedRecoveryProblems } from './recovery/recover-refusals.ts';
+import { imageProblems } from './releases/image-refusals.ts';
 import { versionProblems } from './releases/release-refusals.ts';
 import { skippedEntriesProblems } from './settings/skipped-entries.ts';
 
@@ -372,6 +373,12 @@ const emptyBackendsUnderOtherName: Guard = view =>
     return [planProblem('E_RENAMED', host.address, message, advice)];
   });
 
+/** Advice on the way to the declared release helps only once the images bring that release. */
+const releaseProblems: Guard = view => {
+  const wrongImages = imageProblems(view);
+  return wrongImages.length > 0 ? wrongImages : versionProblems(view);
+};
+
 /**
  * The guards of all runs, by the task from which on they apply. Each step has two more: whether the cluster can
  * spare its node (`world/gates/`), and whether that node could start again (`start-again.ts`).
@@ -394,7 +401,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     // Only a deploy makes the cluster follow cluster.yaml, so only a deploy minds what that file cannot ask for.
     unknownMembers,
     movedFrontendPorts,
-    versionProblems,
+    releaseProblems,
     skippedEntriesProblems,
     storageMismatchProblems,
   ],

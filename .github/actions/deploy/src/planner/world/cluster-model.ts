@@ -1,6 +1,5 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { readOnlyView, whyAdoptedContainerMustGo } from './cluster-view.ts';
@@ -13,6 +12,7 @@ import { backendPlacementOf, servicePlacementsOf } from './nodes/placement.ts';
 import { type BackendRow, type FrontendRow, isBackendAt } from './nodes/status-rows.ts';
 import { isElectionStuck, isMajorityLost } from './recovery/lost-majority.ts';
 import { withComparedVersions } from './recovery/recovery-facts.ts';
+import { releaseAnsweredBy, releaseInImage } from './releases/image-releases.ts';
 import { letsFollowersWriteImages, writersUnderLeader } from './releases/simulated-writers.ts';
 import { followersStuckWithOtherPatch } from './releases/stuck-followers.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
@@ -256,9 +256,10 @@ function versionOf(
   service: FeService | BeService,
   wanted: string | null,
 ): string | null {
-  const image = machine?.containers.find(one => one.service === service.name)?.image;
-  if (image === undefined) return row.version;
-  return wanted !== null && image === service.image ? wanted : (releaseOfImage(image) ?? row.version);
+  const container = machine?.containers.find(one => one.service === service.name);
+  if (container === undefined) return row.version;
+  if (wanted !== null && container.image === service.image) return releaseAnsweredBy(machine, container) ?? wanted;
+  return releaseInImage(machine, container) ?? row.version;
 }
 
 /**

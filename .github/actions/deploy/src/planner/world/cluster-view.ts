@@ -1,6 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, mapKnown } from '#compiler/contract/known-or-unknown.ts';
-import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import type { FeData } from './disks/node-data.ts';
@@ -21,6 +20,7 @@ import {
 } from './nodes/node-state.ts';
 import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './nodes/placement.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
+import { releaseInImage, releaseInVersion } from './releases/image-releases.ts';
 import { countUnhealthyTablets } from './replicas/replica-map.ts';
 import { isNodeResponding, type MachinesByAddress, nodeKey, reachedMachines, type World } from './world.ts';
 
@@ -406,11 +406,18 @@ export const holdsNoTablets = (node: BeNode): boolean =>
 export const frontendRoleDiffers = ({ row, service }: Pick<FeNode, 'row' | 'service'>): boolean =>
   row !== null && (row.role === 'OBSERVER') !== (service.role === 'observer');
 
-/** Returns the release in the node's row (`reported`) and in its image tag (`tagged`); each is null if unknown. */
-export const observedReleases = ({ row, container }: ClusterNode) => ({
-  reported: row?.version == null ? null : releaseWithoutBuild(row.version),
-  tagged: container === null ? null : releaseOfImage(container.image),
-});
+/**
+ * Returns the release in the node's row (`reported`), and that of its container's image (`tagged`): the image's own answer,
+ * or else its tag. Each is null if unknown. A build that reports the name of a branch counts as the release in its tag.
+ */
+export function observedReleases({
+  row,
+  container,
+  machine,
+}: ClusterNode): Record<'reported' | 'tagged', string | null> {
+  const tagged = container === null ? null : releaseInImage(machine, container);
+  return { reported: row?.version == null ? null : (releaseInVersion(row.version) ?? tagged), tagged };
+}
 
 /** Caches the result of `staleFiles` for each observed machine, because the planner asks for it many times. */
 const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; readonly stalePaths: readonly string[] }>();
