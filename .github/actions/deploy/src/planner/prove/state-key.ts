@@ -113,6 +113,7 @@ const machineText = ({
   data_copies = [],
   file_hashes,
   image_ids_by_reference,
+  versions_by_image_id = {},
   disks,
   reboot_phase,
 }: ObservedMachine): string =>
@@ -131,6 +132,7 @@ const machineText = ({
     staged_digests.join(','),
     data_copies.map(({ path, state }) => `${path}${state}`).join(','),
     Object.values(image_ids_by_reference).filter(image => image !== null).length,
+    Object.values(versions_by_image_id).join(','),
     Object.values(file_hashes).join(''),
     disks.filter(disk => disk.free_bytes === 0).length,
     reboot_phase,

@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { compareReleases, releaseOfImage, seriesOf } from '#compiler/releases/release-table.ts';
+import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
 import type { Container, ObservedMachine } from '../world/machines/observed-machine.ts';
 import { mayFrontendBeMember } from '../world/nodes/member-state.ts';
@@ -11,6 +11,7 @@ import {
 } from '../world/nodes/placement.ts';
 import { type BackendRow, isBackendAt } from '../world/nodes/status-rows.ts';
 import type { Operation } from '../world/operation.ts';
+import { releaseInImage } from '../world/releases/image-releases.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
@@ -307,7 +308,7 @@ function otherReleaseContainers(
   ];
   return machines.flatMap(([host, machine]) =>
     machine.containers.flatMap(container => {
-      const release = releaseOfImage(container.image);
+      const release = releaseInImage(machine, container);
       if (release === null || release === desired.version || isProxyOrMonitoringService(container.service)) return [];
       const matters = !isWanted(desired, host, container) && !hasLeft(world, host, container);
       return matters ? [{ host, container, release }] : [];
