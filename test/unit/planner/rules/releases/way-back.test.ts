@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
@@ -7,6 +9,7 @@ import { machineStep } from '#deploy/planner/rules/step-builders.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { updateFeData, withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { FeData } from '#deploy/planner/world/disks/node-data.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -266,11 +269,35 @@ describe('an FE that cannot load the metadata', () => {
       newer,
       HOSTS.reduce((world, host) => stopped(world, host, FE), withImage),
     );
-    expect(story(newer, off)[0]).toEqual([
-      'upgrade starrocks-fe on 10.0.0.1',
-      'start starrocks-fe on 10.0.0.2',
-      'upgrade starrocks-fe on 10.0.0.3',
-    ]);
+    expect(story(newer, off)[0]).toEqual(['upgrade starrocks-fe on 10.0.0.1', 'upgrade starrocks-fe on 10.0.0.3']);
+    expectNothingLeft(newer, finished(newer, off));
+  });
+
+  it.each([
+    [2, '10.0.0.1', '10.0.0.3'],
+    [1, '10.0.0.3', '10.0.0.1'],
+  ])(
+    'gets the newer release first if it has crashed too, while the last FE still shows rows (%i)',
+    (count, crashed, last) => {
+      const before = withNewLeader(failedRollback(count), last);
+      const world = {
+        ...withContainer(before, crashed, FE, { state: 'restarting', health: 'unhealthy', restarts: 9 }),
+        node_answers: { ...before.node_answers, [`${crashed}/${FE}`]: knownValue(false) },
+      };
+      expect(story(newer, world)[0]).toEqual([`upgrade starrocks-fe on ${crashed}`]);
+      expect(proofOf(newer, world)).toBeNull();
+      expectNothingLeft(newer, finished(newer, world));
+    },
+  );
+
+  it('is named as a reason if an old leader writes no image for a rollback', () => {
+    const world = meets(older, afterFrontends(2));
+    const progress = { ...initialRunProgress(world), images_before_checkpoint: { before: { '10.0.0.2': [99] } } };
+    const wait = decideNext(buildView({ desired: older, world, request: everything, progress }));
+    expect(wait).toMatchObject({
+      kind: 'wait',
+      advice: { hint: expect.stringMatching(/^If the leader logs.* to 4\.1\.8/) },
+    });
   });
 });
 

@@ -93,6 +93,7 @@ import { stopReadingNewerJournalRule } from '../rules/releases/newer-journal.ts'
 import { saveNewestReleaseRule } from '../rules/releases/newest-release.ts';
 import { patchStuckFollowersRule } from '../rules/releases/patch-without-leader.ts';
 import {
+  awaitUpgradedFollowersRule,
   changeReleaseOfCrashingFollowerRule,
   checkpointMetadataAfterDowngradeRule,
   checkpointMetadataBeforeReleaseChangeRule,
@@ -100,6 +101,7 @@ import {
   restoreBalancingRule,
   saveBalancingSettingsRule,
   suspendBalancingRule,
+  upgradeStrandedFollowersRule,
 } from '../rules/releases/upgrade.ts';
 import { unblacklistAfterFailureRule, unblacklistHealthyBackendsRule } from '../rules/restarts/blacklist.ts';
 import {
@@ -216,11 +218,13 @@ const GET_A_LEADER: readonly Rule[] = [
   moveAsideFailedBootstrapMetadataRule,
   bootstrapNewClusterRule,
   refuseIfMetadataMajorityLostRule,
+  upgradeStrandedFollowersRule,
   patchStuckFollowersRule,
   coldStartFollowersRule,
   changeReleaseOfCrashingFollowerRule,
   restartOneFullFrontendRule,
   awaitLeaderRule,
+  awaitUpgradedFollowersRule,
 ];
 
 /** Tells the leader what the nodes need before they start or join. */

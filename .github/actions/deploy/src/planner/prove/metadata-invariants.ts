@@ -4,6 +4,7 @@
  * StarRocks also writes images by its own schedule, at any time after a run has been killed. So a step is already
  * wrong if it merely allows a newer FE to write an image under an older leader.
  */
+
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import {
   DOWNGRADE_LIMITS,
@@ -13,6 +14,7 @@ import {
   seriesOf,
 } from '#compiler/releases/release-table.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
+import { isVoter, majority } from '../world/nodes/member-rows.ts';
 import type { FrontendRow } from '../world/nodes/status-rows.ts';
 import { type Operation, worldAfterOperation } from '../world/operation.ts';
 import { findNodeContainer, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
@@ -30,7 +32,7 @@ export function metadataViolations(desired: ClusterJson, world: World, operation
 
   const exposedBefore = exposedFrontends(world, 'ever');
   const worldAfter = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
-  const exposed = exposedBefore.length > 0 ? [] : exposedFrontends(worldAfter, 'ever');
+  const exposed = exposedBefore.length > 0 || lacksQuorum(world) ? [] : exposedFrontends(worldAfter, 'ever');
 
   return [
     ...unloadableStart(desired, world, operation),
@@ -47,6 +49,13 @@ function concernsWriters(operation: Operation): boolean {
 }
 
 const rowsOf = ({ cluster }: World): readonly FrontendRow[] => (cluster.known ? cluster.value.frontends : []);
+
+/** Without a quorum, no setting can be changed for sure, and an FE must start before anything else can happen. */
+function lacksQuorum(world: World): boolean {
+  const voters = rowsOf(world).filter(isVoter);
+  const answering = voters.filter(({ host }) => isNodeResponding(world.node_answers, nodeKey(host, 'starrocks-fe')));
+  return answering.length < majority(voters.length);
+}
 
 const releaseIn = ({ version }: FrontendRow): string[] => (version === null ? [] : [releaseWithoutBuild(version)]);
 

@@ -35,13 +35,12 @@ import type { Operation } from '../../world/operation.ts';
 import { isMajorityLost, lostMajorityProblem } from '../../world/recovery/lost-majority.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { planProblem } from '../../world/refusal.ts';
-import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
+import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { beginsToSkipEntries, stopsSkippingEntries } from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { nodeNeedsVersionChange, pendingVersionChange, turnOf } from '../releases/release-turns.ts';
-import { isBalancingSuspended, restartWithDeclaredVersion } from '../releases/upgrade.ts';
-import { restartStep } from '../restarts/restart-strategies.ts';
+import { isBalancingSuspended } from '../releases/upgrade.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
 import {
   composeUpOperation,
@@ -203,9 +202,6 @@ export function coldStartFollowersRule(view: ClusterView): PlannerDecision | nul
 }
 
 function coldStartSteps(view: ClusterView, node: FeNode): readonly Step[] {
-  const needsDeclaredRelease = turnOf(view, node) === 'change' && findStrandedFrontend(view, node) !== null;
-  if (needsDeclaredRelease) return [restartStep(node, restartWithDeclaredVersion(view), [], null)];
-
   // Start with the old release: a cold start and a new release together would leave no way back.
   if (nodeNeedsVersionChange(view, node) || view.leavingFrontends.includes(node) || stopsSkippingEntries(view, node)) {
     return startWithOldContainerDefinition(view, node);

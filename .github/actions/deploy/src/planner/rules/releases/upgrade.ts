@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type Advice, anyOf, DEPLOY, way } from '#compiler/health/way-out.ts';
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import {
   type BeNode,
@@ -16,11 +17,18 @@ import {
   unhealthyTabletsAtRunStart,
 } from '../../world/cluster-view.ts';
 import { tabletsThatNeedBackend } from '../../world/gates/needed-replicas.ts';
-import { isContainerRunning, isCrashLooping, isServing } from '../../world/nodes/node-state.ts';
+import {
+  isContainerRunning,
+  isCrashLooping,
+  isDown,
+  isRunningOrRestarting,
+  isServing,
+} from '../../world/nodes/node-state.ts';
+import { quorumOf } from '../../world/nodes/quorum.ts';
 import type { Operation } from '../../world/operation.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem, stopProblem } from '../../world/refusal.ts';
-import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
+import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../../world/releases/upgrade-overrides.ts';
 import { countTabletsIn } from '../../world/replicas/replica-map.ts';
@@ -163,6 +171,30 @@ export const changeReleaseOfCrashingFollowerRule: Rule = view => {
 
   const step = restartStep(follower, restartWithDeclaredVersion(view), [], null);
   return runStepsDecisionOrNull('change the release of an FE that crashes', [step]);
+};
+
+/**
+ * Gives the declared release to the followers that are down and cannot load the metadata with their own, while no
+ * quorum serves. An FE may still show rows then: it runs on for a while after it has lost its quorum.
+ */
+export const upgradeStrandedFollowersRule: Rule = view => {
+  if (pendingVersionChange(view) === null || quorumOf(view).holdsWith('serving')) return null;
+
+  const steps = view.frontends
+    .filter(node => node.isSelectedForRun && isDown(node) && node.state.data === 'current' && votesByMetadata(node))
+    .filter(node => turnOf(view, node) === 'change' && findStrandedFrontend(view, node) !== null)
+    .map(node => restartStep(node, restartWithDeclaredVersion(view), [], null));
+  return runStepsDecisionOrNull('upgrade the FEs that cannot load the metadata', steps);
+};
+
+/** Waits for a quorum after `upgradeStrandedFollowersRule`, because the rules after it would refuse without one. */
+export const awaitUpgradedFollowersRule: Rule = view => {
+  if (view.rows === null || quorumOf(view).holdsWith('serving')) return null;
+
+  const starting = view.frontends.filter(
+    node => view.progress.redefined_nodes?.includes(node.key) && isRunningOrRestarting(node) && !isServing(node),
+  );
+  return starting.length === 0 ? null : waitUntil(view, 'fe_ready', 'a quorum of followers serves', starting);
 };
 
 /** Whether no BE runs the new release yet. Then one BE tries it alone. */
@@ -389,7 +421,7 @@ function writeAndAwaitImage(
 
   const lackingMetadataImage = frontendsWithoutNew(METADATA_IMAGE);
   if (lackingMetadataImage.length > 0)
-    return { ...awaitImageOn(view, lackingMetadataImage, 'the metadata'), advice: adviceToGoOnWithoutImage(view) };
+    return { ...awaitImageOn(view, lackingMetadataImage, 'the metadata'), advice: adviceForMissingImage(view) };
 
   const lackingStorageImage = frontendsWithoutNew(STORAGE_IMAGE);
   if (lackingStorageImage.length === 0) return null;
@@ -397,6 +429,18 @@ function writeAndAwaitImage(
   const wait = awaitImageOn(view, lackingStorageImage, 'the object storage');
   const wasGivenUp = view.progress.abandoned_waits_and_tools?.includes(wait.reason);
   return wasGivenUp ? null : { ...wait, limit_seconds: STORAGE_IMAGE_SECONDS, limit_key: null, optional: true };
+}
+
+/** An old leader also fails to write an image if it cannot load the last one. No FE may go back to its release then. */
+function adviceForMissingImage(view: ClusterView): Advice {
+  const [newerRelease] = view.frontends.flatMap(node =>
+    turnOf(view, node) === 'rejoin' ? (releaseAt(node) ?? []) : [],
+  );
+  const goOn =
+    newerRelease === undefined
+      ? null
+      : way`If the leader logs "load meta block … failed", a newer FE has written the last image, and there is no way back. Then restart no FE, ${setRelease(newerRelease)}, and ${DEPLOY}.`;
+  return anyOf(goOn, adviceToGoOnWithoutImage(view));
 }
 
 /**

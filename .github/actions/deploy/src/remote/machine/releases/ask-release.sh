@@ -9,7 +9,7 @@ do_askRelease() {
     # A container can outlive its image.
     case $1:$(cat "$tmp/complaint") in sha256:*[Nn]'o such image'*) image_id=$1 version='' ;; *) die "$(cat "$tmp/complaint")" ;; esac
   fi
-  { cat "$dir/state/image-versions" 2>/dev/null; printf '%s %s\n' "$image_id" "$version"; } | put "$dir/state/image-versions" ||
+  { cat "$dir/state/image-versions" 2>/dev/null || echo 'format 1'; printf '%s %s\n' "$image_id" "$version"; } | put "$dir/state/image-versions" ||
     die "$dir/state/image-versions cannot be written"
 }
 
