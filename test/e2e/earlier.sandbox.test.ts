@@ -26,6 +26,7 @@ const RELEASES = [
   { release: '0.7.0', compiler: BUNDLE, deployer: BUNDLE },
   { release: '0.8.0', compiler: BUNDLE, deployer: BUNDLE },
   { release: '0.9.0', compiler: BUNDLE, deployer: BUNDLE },
+  { release: '0.10.0', compiler: BUNDLE, deployer: BUNDLE },
 ] as const;
 
 /** Runs in another process, because this one runs the SSH servers of the machines. */

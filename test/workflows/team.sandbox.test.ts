@@ -201,7 +201,7 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
         // The workflows of a deploy have not changed since 0.6.0.
         expect([outputs['deploy.outcome'], isNamed], log).toEqual([
           'changed',
-          !['0.6.0', '0.7.0', '0.8.0', '0.9.0'].includes(version),
+          !['0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'].includes(version),
         ]);
       },
     );

@@ -64,7 +64,7 @@ const OWN: Readonly<Record<string, string>> = {
   'compiler/rules/ours.txt': 'a note\n',
 };
 
-describe.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)(
+describe.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'] as const)(
   'migrate of a repository from the template of %s',
   version => {
     it.skipIf(!hasRelease(version))('keeps everything that its owner has written or changed', () => {

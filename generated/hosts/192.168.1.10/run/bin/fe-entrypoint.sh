@@ -82,6 +82,10 @@ lay_conf() {
   if grep -qx 'reads_newer true' "$STATE/switches" 2>/dev/null; then
     printf '\nmetadata_ignore_unknown_operation_type = true\n' >>"$ROOT/fe/conf/fe.conf"
   fi
+  # While the FEs run different releases, a leader must not let a newer FE write an image: older FEs may not load it.
+  if [[ -e $STATE/image-guard ]]; then
+    printf '\ncheckpoint_only_on_leader = true\n' >>"$ROOT/fe/conf/fe.conf"
+  fi
 }
 
 # Keeps a copy of the files with which the node starts. A node does not show all its settings, so only these copies tell
