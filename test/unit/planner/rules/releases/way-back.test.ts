@@ -22,6 +22,7 @@ import {
   stopped,
   story,
   withContainer,
+  withFrontends,
   withMachine,
 } from '../../plan/worlds.ts';
 
@@ -116,6 +117,11 @@ describe('the proof', () => {
       'a newer FE may write the image that an older leader asks for',
     ]);
     expect(violationsOf(older, afterFrontends(2), CREATE_IMAGE)).toEqual([]);
+  });
+
+  it('takes the name of a branch for no release, and so permits the restart of such a build', () => {
+    const world = withFrontends(deployed(newer), () => true, { version: 'main-abc1234' });
+    expect(violationsOf(newer, world, activation(newer))).toEqual([]);
   });
 
   it('forbids a first newer FE while any older follower would let it write, now or after a restart', () => {

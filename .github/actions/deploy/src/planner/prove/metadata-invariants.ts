@@ -6,17 +6,12 @@
  */
 
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import {
-  DOWNGRADE_LIMITS,
-  FIRST_RELEASE_BY_FEATURE,
-  isAtLeast,
-  releaseWithoutBuild,
-  seriesOf,
-} from '#compiler/releases/release-table.ts';
+import { DOWNGRADE_LIMITS, FIRST_RELEASE_BY_FEATURE, isAtLeast, seriesOf } from '#compiler/releases/release-table.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { isVoter, majority } from '../world/nodes/member-rows.ts';
 import type { FrontendRow } from '../world/nodes/status-rows.ts';
 import { type Operation, worldAfterOperation } from '../world/operation.ts';
+import { releaseInVersion } from '../world/releases/image-releases.ts';
 import { findNodeContainer, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
 
 /** Returns one sentence for each way in which the operation could leave an FE with metadata that it cannot load. */
@@ -57,7 +52,8 @@ function lacksQuorum(world: World): boolean {
   return answering.length < majority(voters.length);
 }
 
-const releaseIn = ({ version }: FrontendRow): string[] => (version === null ? [] : [releaseWithoutBuild(version)]);
+/** Returns [] for an FE that has reported no version yet, or the name of a branch. */
+const releaseIn = ({ version }: FrontendRow): string[] => [releaseInVersion(version ?? '') ?? []].flat();
 
 /**
  * Returns the addresses of the living followers that, as the leader, would let a living FE of a newer release write.

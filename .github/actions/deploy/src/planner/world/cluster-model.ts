@@ -13,9 +13,9 @@ import { type BackendRow, type FrontendRow, isBackendAt } from './nodes/status-r
 import { isElectionStuck, isMajorityLost } from './recovery/lost-majority.ts';
 import { withComparedVersions } from './recovery/recovery-facts.ts';
 import { releaseAnsweredBy, releaseInImage } from './releases/image-releases.ts';
-import { letsFollowersWriteImages, writersUnderLeader } from './releases/simulated-writers.ts';
+import { writersUnderLeader } from './releases/simulated-writers.ts';
 import { followersStuckWithOtherPatch } from './releases/stuck-followers.ts';
-import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
+import { letsFollowersWriteImages, type SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import { FLAWLESS_REPLICAS } from './replicas/replica-map.ts';
 import {
   type BlacklistEntry,

@@ -16,6 +16,7 @@ import type { SafetyGate } from './gates/gates.ts';
 import { type MachineOperation, machineOperationDefinition } from './machine-operations.ts';
 import { isDown, isServing } from './nodes/node-state.ts';
 import { nodeHostAndPort, type ServicePlacement } from './nodes/placement.ts';
+import { releaseInVersion } from './releases/image-releases.ts';
 import { forgetDriftOfStoppedNodes } from './settings/setting-drift.ts';
 import { type BlacklistStatement, type SqlStatement, sqlStatementDefinition } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
@@ -256,9 +257,12 @@ export function leaderReplacementOperations(v: ClusterView, node: FeNode): reado
  * container's image tag must agree.
  */
 export function runsReleaseAtLeast(node: ClusterNode, lowest: string): boolean {
+  // The build of a branch may be older than the release in its tag.
+  if (node.row?.version != null && releaseInVersion(node.row.version) === null) return false;
+
   const { reported, tagged } = observedReleases(node);
   const releases = [reported, tagged].filter(release => release !== null);
-  return releases.length > 0 && releases.every(release => /^\d/.test(release) && isAtLeast(release, lowest));
+  return releases.length > 0 && releases.every(release => isAtLeast(release, lowest));
 }
 
 const canLead = (node: FeNode): boolean => node.row?.role === 'FOLLOWER' && isServing(node);

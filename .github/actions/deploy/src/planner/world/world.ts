@@ -12,7 +12,6 @@ import type { LoadFacts } from './loads/load-jobs.ts';
 import type { Container, ObservedMachine } from './machines/observed-machine.ts';
 import type { ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
 import type { RecoveryFacts } from './recovery/recovery-types.ts';
-import type { MetadataWriters } from './releases/simulated-writers.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replicas/replica-map.ts';
 
@@ -98,6 +97,14 @@ export interface World {
     readonly totals: KnownOrUnknown<TabletTotals>;
     readonly troubles: KnownOrUnknown<TabletTroubles>;
   };
+}
+
+/** Each is absent as long as all FEs have had one release, which has then written everything. */
+export interface MetadataWriters {
+  /** The release of the FE that has written the newest image. */
+  readonly image?: string;
+  /** The newest release that has led since that image, and so has written journal entries. */
+  readonly journal?: string;
 }
 
 /** Facts of a running node that only the health checks read. Each is absent if nobody has tried to read it. */

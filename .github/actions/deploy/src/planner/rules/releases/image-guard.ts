@@ -16,7 +16,7 @@ import { isContainerRunning, isServing } from '../../world/nodes/node-state.ts';
 import type { Operation } from '../../world/operation.ts';
 import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
-import { letsFollowersWriteImages } from '../../world/releases/simulated-writers.ts';
+import { letsFollowersWriteImages } from '../../world/releases/upgrade-overrides.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { machineStep, nodeStep, uploadFilesOperation } from '../step-builders.ts';

@@ -11,7 +11,7 @@ import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { isServing } from '../nodes/node-state.ts';
 import { releaseAt } from './running-release.ts';
-import { letsFollowersWriteImages } from './simulated-writers.ts';
+import { letsFollowersWriteImages } from './upgrade-overrides.ts';
 
 export const setRelease = (release: string): RemedyPhrase =>
   worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);

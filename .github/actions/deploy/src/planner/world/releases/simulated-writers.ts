@@ -1,28 +1,13 @@
 /** Simulates which release writes the metadata, for the proof. The planner must work that out from its observations. */
-import {
-  compareReleases,
-  FIRST_RELEASE_BY_FEATURE,
-  isAtLeast,
-  releaseWithoutBuild,
-} from '#compiler/releases/release-table.ts';
+import { compareReleases, isAtLeast } from '#compiler/releases/release-table.ts';
 import { leaderRow } from '../nodes/member-rows.ts';
 import type { FrontendRow } from '../nodes/status-rows.ts';
-import type { World } from '../world.ts';
-
-/** Each is absent as long as all FEs have had one release, which has then written everything. */
-export interface MetadataWriters {
-  /** The release of the FE that has written the newest image. */
-  readonly image?: string;
-  /** The newest release that has led since that image, and so has written journal entries. */
-  readonly journal?: string;
-}
+import type { MetadataWriters, World } from '../world.ts';
+import { releaseInVersion } from './image-releases.ts';
+import { letsFollowersWriteImages } from './upgrade-overrides.ts';
 
 const releaseOfRow = (row: FrontendRow | undefined): string | null =>
-  row?.version == null ? null : releaseWithoutBuild(row.version);
-
-/** Whether the release has `checkpoint_only_on_leader`. The leader of an older release writes every image itself. */
-export const letsFollowersWriteImages = (release: string): boolean =>
-  isAtLeast(release, FIRST_RELEASE_BY_FEATURE.followerWritesImage);
+  row?.version == null ? null : releaseInVersion(row.version);
 
 /** Returns the writers after the leader in these rows has written to the journal. */
 export function writersUnderLeader(

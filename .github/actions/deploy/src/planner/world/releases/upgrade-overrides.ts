@@ -1,3 +1,5 @@
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
+
 /**
  * Settings that a release change overrides for its duration, with the names of ADMIN SHOW FRONTEND CONFIG. Each FE has
  * its own values, in memory. All but the last control the tablet scheduler.
@@ -18,3 +20,7 @@ export const areUpgradeSettingsEqual = (a: SettingsOverriddenForUpgrade, b: Sett
 
 /** With this setting, the leader writes each image of the metadata itself. It is on while the FEs' releases differ. */
 export const IMAGE_WRITER_SETTING = 'checkpoint_only_on_leader';
+
+/** Whether the release has that setting. The leader of an older release writes every image itself. */
+export const letsFollowersWriteImages = (release: string): boolean =>
+  isAtLeast(release, FIRST_RELEASE_BY_FEATURE.followerWritesImage);
