@@ -96,5 +96,8 @@ function unloadableStart(desired: ClusterJson, world: World, operation: Operatio
 const canLoad = (reader: string, writer: string): boolean =>
   DOWNGRADE_LIMITS.every(
     ({ sinceRelease, targetSeries, lowestRelease }) =>
-      !isAtLeast(writer, sinceRelease) || seriesOf(reader) !== targetSeries || isAtLeast(reader, lowestRelease),
+      !isAtLeast(writer, sinceRelease) ||
+      isAtLeast(reader, lowestRelease) ||
+      // A limit between two patches says nothing about the series before.
+      (seriesOf(sinceRelease) === targetSeries && seriesOf(reader) !== targetSeries),
   );

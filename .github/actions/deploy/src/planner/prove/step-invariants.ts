@@ -364,9 +364,9 @@ function wrongChange(
     machine.value.fe.metadata === 'whole' &&
     before.every(one => one.kind !== 'asideMetadata');
   const balanced = Object.values(upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance !== 'true');
-  // BEs change only under a leader. FEs that cannot elect one may go first, but only by a patch.
+  // BEs change only under a leader. FEs that cannot elect one may go first, but only a patch ahead.
   const mayGoFirst = () =>
-    left.every(one => seriesOf(one.release) === seriesOf(desired.version)) &&
+    waitingBes.every(one => !older(one) || seriesOf(one.release) === seriesOf(desired.version)) &&
     crashesWithMostFollowers(desired, truth.world, host);
   return [
     ...(fe && up && waitingBes.some(older) && !mayGoFirst() ? ['an FE is upgraded before every BE is'] : []),
