@@ -138,13 +138,17 @@ function unknownLimits(from: string, to: string): VersionChangeObstacle | null {
   };
 }
 
-/** Returns the strictest rule on how old a release of the series of `to` may be after a downgrade from `from`. */
+/**
+ * Returns the strictest rule on how old `to` may be after a downgrade from `from`. A limit on the way back to the series
+ * before also binds all older series.
+ */
 function floorOf(from: string, to: string): DowngradeLimit | undefined {
   // A release candidate may already write the metadata of its release.
   const writer = from.replace(/-rc\d+$/, '');
-  return DOWNGRADE_LIMITS.filter(
-    ({ sinceRelease, targetSeries }) => isAtLeast(writer, sinceRelease) && targetSeries === seriesOf(to),
-  )
+  const binds = ({ sinceRelease, targetSeries }: DowngradeLimit): boolean =>
+    targetSeries === seriesOf(to) || (targetSeries !== seriesOf(sinceRelease) && !isOfSeriesOrLater(to, targetSeries));
+
+  return DOWNGRADE_LIMITS.filter(limit => isAtLeast(writer, limit.sinceRelease) && binds(limit))
     .sort((a, b) => compareReleases(a.lowestRelease, b.lowestRelease))
     .at(-1);
 }

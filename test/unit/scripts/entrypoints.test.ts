@@ -84,6 +84,24 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
         await expect.poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 }).toBe('first second ');
       });
 
+      it.each([
+        'begin to transfer FE type from FOLLOWER to LEADER',
+        'checkpoint finished save image.77, needClusterSnapshotInfo: false',
+      ])('notes under the guard of a release change that it has written metadata: %s', async text => {
+        c.wholeMetadata();
+        c.write('run/state/fe/image-guard', '');
+        c.write('fe/log/fe.log', `${text}\n`);
+        c.start('fe-entrypoint.sh');
+        await started();
+
+        appendFileSync(c.path('fe/log/fe.log'), 'transfer FE type from LEADER to FOLLOWER\nset config seen to 1\n');
+        await expect.poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 }).toBe('seen ');
+        expect(c.exists('run/state/fe/has-written')).toBe(false);
+
+        appendFileSync(c.path('fe/log/fe.log'), `${text}\n`);
+        await expect.poll(() => c.exists('run/state/fe/has-written'), { timeout: 5000 }).toBe(true);
+      });
+
       it('starts at once and without a helper, though no other FE answers', async () => {
         c.wholeMetadata();
         c.start('fe-entrypoint.sh');

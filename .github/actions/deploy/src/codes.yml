@@ -931,8 +931,8 @@ diagnoses:
       means: "A data folder holds the data of another node, or its own data is on another disk."
       do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
     D_NEWER_META:
-      means: "A newer release wrote a journal entry that this one cannot read."
-      do: "Return to the newer release, or set `metadata_ignore_unknown_operation_type`. A deploy that removes it first waits for an image."
+      means: "A newer release wrote a journal entry or an image that this one cannot read."
+      do: "Return to the newer release. For a journal entry, you can set `metadata_ignore_unknown_operation_type` instead. A deploy that removes it first waits for an image."
     D_NODE_TYPE:
       means: "A compute node is registered as a BE, or the reverse."
       do: "Drop the wrongly registered node, and deploy."

@@ -100,7 +100,7 @@ describe('the metadata that an FE has ever written', () => {
     ['4.1.8', '4.1.8'],
     ['4.1.8', '9.9.9'],
     ['4.1.8', '4.0.6'],
-    ['4.1.8', '3.5.11'],
+    ['4.0.18', '3.5.11'],
     ['3.2.16', '3.2.15'],
     ['9.9.2', '9.9.1'],
   ])('with %s can be read by %s', (writtenBy, reader) => {
@@ -109,7 +109,8 @@ describe('the metadata that an FE has ever written', () => {
 
   it.each([
     ['4.1.8', '4.0.4', 'read by 4.0.6 and later'],
-    ['4.1.8', '3.5.10', 'read by 3.5.11 and later'],
+    ['4.1.8', '3.5.21', 'read by 4.0.6 and later'],
+    ['4.2.0', '4.0.18', 'read by 4.1.9 and later'],
     ['4.2.0-rc01', '4.1.8', 'read by 4.1.9 and later'],
     ['3.3.0-rc01', '3.2.16', 'only a person can check'],
     ['3.4.10', '3.2.16', 'only a person can check'],

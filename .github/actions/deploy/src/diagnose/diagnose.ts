@@ -57,6 +57,7 @@ import { adviceOfDiagnosis, asTodo, type Diagnosis } from './diagnosis.ts';
 import { collectNodeEvidence, type NodeEvidence, unhealthyNodes } from './evidence.ts';
 import { firstLogError } from './logs.ts';
 import { diagnoseSharedError } from './shared-error.ts';
+import { withStrandedFrontends } from './stranded-frontends.ts';
 import { containerStoppedSymptom, isInPersistentCrashLoop } from './symptoms.ts';
 
 /** The most causes to report for one node. More would only confuse the reader. */
@@ -73,7 +74,16 @@ export function diagnoseCluster(
   answers: ReadonlyMap<string, ProbeAnswer>,
   changes: ReadonlyMap<string, string> = new Map(),
 ): Diagnosis[] {
-  const v = readOnlyView(desired, world);
+  const view = readOnlyView(desired, world);
+  return withStrandedFrontends(view, diagnoseNodes(view, answers, changes));
+}
+
+function diagnoseNodes(
+  v: ClusterView,
+  answers: ReadonlyMap<string, ProbeAnswer>,
+  changes: ReadonlyMap<string, string>,
+): Diagnosis[] {
+  const { desired, world } = v;
   const declared = [...v.frontends, ...v.backends];
   if (declared.length > 0 && declared.every(isNewNode)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
   const machines = desired.hosts.flatMap(host =>

@@ -136,7 +136,7 @@ metadata() {
   [[ -n $(find "$META/bdb" -maxdepth 1 -name '*.jdb' -size +0 -print -quit 2>/dev/null) ]] && bdb=yes
   if [[ $role == yes && $bdb == yes ]]; then
     echo whole
-  elif [[ -z $(find "$META" -mindepth 1 -type f -print -quit 2>/dev/null) ]]; then
+  elif [[ -z $(find -H "$META" -mindepth 1 -type f -print -quit 2>/dev/null) ]]; then
     echo empty
   else
     echo partial
@@ -352,6 +352,14 @@ note_changed_settings() {
   done >"$STATE/changed-settings"
 }
 
+# Reads the FE's log, and notes if the FE leads or writes an image during a release change. Older FEs may be unable to
+# load the metadata from then on, also when one of them leads again (StateChangeExecutor, GlobalStateCheckpointWorker).
+note_written_metadata() {
+  grep --line-buffered -aoE 'transfer FE type [A-Za-z ]*to LEADER|checkpoint finished save image' | while read -r _; do
+    [[ ! -e $STATE/image-guard ]] || : >"$STATE/has-written"
+  done
+}
+
 # fe.conf sends all logs to files, because statements would push the FE's own lines out of the container's log. This
 # function copies only fe.log there, up to its last line, which says why an FE ended.
 start() { # start [--helper LIST]
@@ -374,6 +382,7 @@ start() { # start [--helper LIST]
     out_mirror=("$!")
   fi
   tail --pid="$fe" -s 0.2 -c "+$((old + 1))" -F "$log" 2>/dev/null | note_changed_settings &
+  tail --pid="$fe" -s 0.2 -c "+$((old + 1))" -F "$log" 2>/dev/null | note_written_metadata &
   # A signal interrupts `wait` while the FE is still shutting down, so wait again.
   while kill -0 "$fe" 2>/dev/null; do wait "$fe" || true; done
   wait "$fe" 2>/dev/null || code=$?

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
@@ -19,6 +20,7 @@ import {
   everything,
   meets,
   plannedSteps,
+  silent,
   stopped,
   story,
   withContainer,
@@ -218,6 +220,19 @@ describe.each([0, 1, 2])('an upgrade that stopped after %i FEs', count => {
 describe.each([
   ['an image under 0.10.0', () => settled(newer, unguarded(afterFrontends(2)), CREATE_IMAGE), ['10.0.0.1']],
   ['a failed rollback of two FEs by 0.10.0', () => failedRollback(2), ['10.0.0.1', '10.0.0.2']],
+  [
+    'a newer FE has led for a while',
+    () =>
+      withFeData(afterFrontends(2), fe => ({ ...fe, state: { ...fe.state, has_written_under_guard: true } }), [
+        '10.0.0.2',
+      ]),
+    ['10.0.0.1'],
+  ],
+  [
+    'an image while the leader had lost the setting',
+    () => settled(newer, { ...afterFrontends(2), leader_writes_images_by_fe: { '10.0.0.1': false } }, CREATE_IMAGE),
+    ['10.0.0.1'],
+  ],
   ['a failed rollback of one FE by 0.10.0', () => failedRollback(1), HOSTS],
   [
     'the election of a newer leader',
@@ -239,6 +254,25 @@ describe.each([
     expect(problems).toMatchObject([
       { code: 'E_VERSION_PATH', hint: expect.stringContaining('set `starrocks.version` to 4.1.8') },
     ]);
+  });
+
+  it('the diagnosis begins with these FEs, and with the way on', () => {
+    const first = diagnoseCluster(older, world, new Map()).slice(0, strandedHosts.length);
+    expect(first).toMatchObject(
+      strandedHosts.map(host => ({
+        node: `${host}/${FE}`,
+        code: 'D_NEWER_META',
+        todo: expect.stringContaining('to 4.1.8'),
+      })),
+    );
+  });
+
+  it('a newer patch repairs the cluster too, and starts no FE with the old release', () => {
+    const patch = at('4.1.9');
+    const operations = plannedSteps(patch, meets(patch, world)).flatMap(step => step.operations);
+    expect(operations.map(({ kind }) => kind)).not.toContain('restart');
+    expect(proofOf(patch, meets(patch, world))).toBeNull();
+    expectNothingLeft(patch, finished(patch, world));
   });
 
   it('no command restarts an older FE', () => {
@@ -307,6 +341,36 @@ describe('an FE that cannot load the metadata', () => {
   });
 });
 
+describe('FEs that crash in the middle of an upgrade to the next series, so that no leader answers', () => {
+  const crashing = (world: World, hosts: readonly string[]): World => ({
+    ...hosts.reduce(
+      (now, host) => withContainer(now, host, FE, { state: 'restarting', health: 'unhealthy', restarts: 9 }),
+      HOSTS.reduce(
+        (now, host) => withContainer(silent(now, `${host}/${FE}`), host, FE, { health: 'unhealthy' }),
+        world,
+      ),
+    ),
+    cluster: unknownWithReason('no FE leads'),
+  });
+
+  it.each([
+    ['a patch of the newer series', 2, ['10.0.0.2', '10.0.0.3'], '4.1.9'],
+    ['a patch of the older series', 0, HOSTS, '4.0.9'],
+  ])('get %s first', (_, count, hosts, version) => {
+    const world = meets(at(version), crashing(afterFrontends(count), hosts));
+    const [firstWave] = story(at(version), world).filter(([title]) => !title?.startsWith('prepare'));
+    expect(firstWave).toEqual(hosts.map(host => `upgrade starrocks-fe on ${host}`));
+    expect(proofOf(at(version), world)).toBeNull();
+    expectNothingLeft(at(version), finished(at(version), world));
+  });
+
+  it('are not taken for a wrong image while their rows still show the old release', () => {
+    const world = withFrontends(deployed(newer), host => host === '10.0.0.2', { version: '4.0.4-0fee310' });
+    const progress = { ...initialRunProgress(world), started_nodes: { [`10.0.0.2/${FE}`]: { start_time: null } } };
+    expect(decideNext(buildView({ desired: newer, world, request: everything, progress })).kind).not.toBe('blocked');
+  });
+});
+
 describe('an interrupted rollback', () => {
   const readable = at('4.0.9');
   const interrupted = () =>
@@ -340,6 +404,7 @@ describe('the limits of a rollback', () => {
     expect(problemsOf('4.0.4', withoutCopies(rolledBack()))).toEqual([REFUSAL]);
     expect(problemsOf('4.0.4', withoutRecord(rolledBack()))).toEqual([REFUSAL]);
     expect(problemsOf('4.0.6', rolledBack())).toEqual([]);
+    expect(problemsOf('3.5.21', rolledBack())).toEqual([REFUSAL.replace('4.0.4', '3.5.21')]);
     expect(problemsOf('4.0.4', deployed(at('4.0.9')))).toEqual([]);
   });
 

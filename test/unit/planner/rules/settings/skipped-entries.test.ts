@@ -181,6 +181,21 @@ describe('a setting that skips journal entries', () => {
     expect(provenSteps({ ...kept, world: withTrouble(kept.world) })).not.toEqual([]);
   });
 
+  it('may be corrected while the FEs crash with it, after a copy of their metadata', () => {
+    const { desired, world } = edit(ids('7'), ids('8'));
+    const crashing = HOSTS.reduce(
+      (now, host) => withContainer(now, host, 'starrocks-fe', { state: 'restarting', restarts: 5 }),
+      allStopped(world),
+    );
+
+    const { problems, waves } = makePlan(desired, crashing, everything);
+    const starts = waves.flatMap(wave => wave.steps).filter(({ action }) => action === 'start');
+
+    expect(problems).toEqual([]);
+    expect(provenSteps({ desired, world: crashing })).not.toEqual([]);
+    expect(starts.map(step => step.operations[0]?.kind)).toEqual(HOSTS.map(() => 'copyMetadata'));
+  });
+
   it.each([UNKNOWN, ids('7')])('fails the proof if `%s` goes before the image', setting => {
     const { desired, world } = edit(setting, '');
     const operations = makePlan(desired, world, everything).waves[2]?.steps[0]?.operations ?? [];

@@ -832,6 +832,17 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       });
     });
 
+    it('forgets that the FE has written metadata, because that was with the release that it leaves', async () => {
+      const m = machine(shell);
+      filled(m);
+      const s = await locked(m);
+      await s.run({ kind: 'writeImageGuard', host: at, guard: { own_setting: false } });
+      writeFileSync(join(m.deploy, 'state/fe/has-written'), '');
+      expect((await s.observe()).fe.state.has_written_under_guard).toBe(true);
+      await s.run(copy);
+      expect((await s.observe()).fe.state.has_written_under_guard).toBeUndefined();
+    });
+
     it('makes no second copy of unchanged metadata, and deletes the remains of an interrupted copy', async () => {
       const m = machine(shell);
       filled(m);

@@ -6,7 +6,7 @@ import {
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './disks/data-moves.ts';
-import type { BeData, DataFolderCopy, ImageGuard, RecoveryPhase } from './disks/node-data.ts';
+import type { BeData, DataFolderCopy, FeState, ImageGuard, RecoveryPhase } from './disks/node-data.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { loadRecordText, type StoredLoadRecord } from './loads/load-record.ts';
 import {
@@ -195,7 +195,7 @@ export const machineOperations = {
     machineAfter: (machine, { guard }) =>
       updateFeData(machine, ({ state: { image_guard: _, ...state }, ...fe }) => ({
         ...fe,
-        state: { ...state, ...(guard !== null && { image_guard: guard }) },
+        state: guard === null ? withoutWritingNote(state) : { ...state, image_guard: guard },
       })),
   }),
   /** Save in the FE's metadata the newest release that the cluster has run. */
@@ -230,6 +230,7 @@ export const machineOperations = {
     machineAfter: (machine, { release }) =>
       updateFeData(withStoppedContainer(machine, 'starrocks-fe'), fe => ({
         ...fe,
+        state: withoutWritingNote(fe.state),
         metadata_copies: [...(fe.metadata_copies ?? []), { release, image_journal_id: fe.image_journal_id }],
       })),
   }),
@@ -272,7 +273,7 @@ export const machineOperations = {
     machineAfter: machine =>
       updateFeData(machine, ({ state }) => ({
         ...EMPTY_FE_DATA,
-        state: { ...state, joining: false, founding: false, metadata_refused: false },
+        state: { ...withoutWritingNote(state), joining: false, founding: false, metadata_refused: false },
       })),
   }),
   /** Stop the container. One that is stopped or gone already is no error. */
@@ -577,6 +578,8 @@ const withOlderCopies = (machine: ObservedMachine): ObservedMachine =>
         ...machine,
         data_copies: machine.data_copies.map(one => (one.state === 'whole' ? { ...one, state: 'near' } : one)),
       };
+
+const withoutWritingNote = ({ has_written_under_guard: _, ...state }: FeState): FeState => state;
 
 const withBe = (machine: ObservedMachine, service: ServiceName, data: BeData): ObservedMachine => ({
   ...machine,

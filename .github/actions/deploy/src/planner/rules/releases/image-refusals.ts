@@ -77,9 +77,11 @@ function disagreementOfContainer(view: ClusterView, node: ClusterNode): Disagree
   const { container, machine } = node;
   if (container?.image !== node.service.image) return null;
 
-  // After another run's restart, the row may still show the release from before. A name by StarRocks says more then.
+  // After a restart, the row may still show the release from before. Only this run can tell, by the earlier start time,
+  // which it lacks after a start without a leader. After another run's restart, a name by StarRocks says more than the row.
+  const start = view.progress.started_nodes[node.key];
   const isRowFresh =
-    isServing(node) && (node.key in view.progress.started_nodes || !isTaggedByStarRocks(container.image));
+    isServing(node) && (start === undefined ? !isTaggedByStarRocks(container.image) : start.start_time !== null);
   const release =
     releaseAnsweredBy(machine, container) ??
     (isRowFresh ? observedReleases(node).reported : null) ??

@@ -1,7 +1,7 @@
 import { type ClusterNode, type ClusterView, type FeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import type { Operation } from '../../world/operation.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
-import { followersStuckWithOtherPatch, staysInSeries } from '../../world/releases/stuck-followers.ts';
+import { followersStuckWithOtherPatch, haveBackendsReachedSeries } from '../../world/releases/stuck-followers.ts';
 import type { Step } from '../../world/step.ts';
 import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { moveDataAndComposeUpOperations, nodeStep, observedContainerRef } from '../step-builders.ts';
@@ -10,7 +10,7 @@ import { nodeNeedsVersionChange, pendingVersionChange, turnOf } from './release-
 /**
  * Gives the declared patch to the followers that cannot start, although the BEs do not have it yet. BEs change their
  * release only under a leader, and a bug in the replay of the journal can keep every FE from becoming one. An FE never
- * gets a newer series this way, because that can crash the older BEs (StarRocks' upgrade.md).
+ * gets a newer series than the BEs this way, because that can crash them (StarRocks' upgrade.md).
  */
 export const patchStuckFollowersRule: Rule = view => {
   const change = pendingVersionChange(view);
@@ -36,4 +36,4 @@ export const getsOtherReleaseIfCrashing = (view: ClusterView, node: ClusterNode)
   view.request.intent === 'converge' &&
   node.service.kind === 'fe' &&
   nodeNeedsVersionChange(view, node) &&
-  (view.rows !== null || staysInSeries(view));
+  (view.rows !== null || haveBackendsReachedSeries(view));

@@ -3,7 +3,9 @@ import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts'
 import type { BeNode, ClusterNode, ClusterView, FeNode } from '../../world/cluster-view.ts';
 import { isFrontend } from '../../world/cluster-view.ts';
 import { memoize } from '../../world/memoize.ts';
+import { isDown } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
+import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';
 
@@ -78,7 +80,8 @@ type Turn =
   /** Other nodes come first. Until then, the node may only start in its old container. */
   | 'keep-old'
   /**
-   * Other nodes come first, and the node has no container. It stays down, because a new one has the declared release.
+   * Other nodes come first, and the node has no container, or one whose release cannot load the metadata. It stays
+   * down, because a new container has the declared release.
    */
   | 'wait';
 
@@ -98,12 +101,16 @@ const turnsByKey = memoize((view: ClusterView): ReadonlyMap<string, Turn> => {
 
     if (node.container === null && (!mayChange || lacksSetting)) return 'wait';
     if (!nodeNeedsVersionChange(view, node)) return 'declared';
-    if (!mayChange) return 'keep-old';
+    if (!mayChange) return isFrontend(node) && wouldFailInOldContainer(view, node) ? 'wait' : 'keep-old';
     return isFrontend(node) && rollsBackByRejoining(view, node) ? 'rejoin' : 'change';
   };
 
   return new Map([...view.frontends, ...view.backends].map(node => [node.key, decideTurn(node)]));
 });
+
+/** Under a leader, the BEs can change their release meanwhile. Without one, `patchStuckFollowersRule` takes over. */
+const wouldFailInOldContainer = (view: ClusterView, node: FeNode): boolean =>
+  view.rows !== null && isDown(node) && findStrandedFrontend(view, node) !== null;
 
 /** Tells for FEs and for BEs whether they may get the declared release now. */
 function dueKinds(view: ClusterView, { direction }: VersionChange): Readonly<Record<'fe' | 'be', boolean>> {

@@ -114,6 +114,8 @@ export interface FeState {
   readonly reads_newer_journal?: true;
   /** Absent unless the FEs run different releases, or are about to. */
   readonly image_guard?: ImageGuard;
+  /** The FE has led or written an image with its present release, while its machine had that guard. */
+  readonly has_written_under_guard?: true;
   /** The settings that the FE has logged as changed since its start; absent if its start script keeps no such list. */
   readonly changed_settings?: readonly string[];
 }

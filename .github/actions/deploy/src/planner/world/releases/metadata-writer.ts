@@ -32,8 +32,13 @@ const leaderReleaseOf = (view: ClusterView): string | null =>
 /** Returns the newest release that has written the present metadata, or may have; null if nothing shows any. */
 const newestWriter = memoize((view: ClusterView): string | null => {
   const guards = view.frontends.flatMap(node => node.machine?.fe.state.image_guard ?? []);
-  const earlierWriters =
-    guards.length === 0 ? unguardedImageWriters(view) : guards.flatMap(({ newer_writer }) => newer_writer ?? []);
+  const isGuardInForce =
+    guards.length > 0 && view.world.leader_writes_images_by_fe?.[view.rows?.leader ?? ''] !== false;
+  const earlierWriters = [
+    ...guards.flatMap(({ newer_writer }) => newer_writer ?? []),
+    ...releasesOf(view.frontends.filter(node => node.machine?.fe.state.has_written_under_guard)),
+    ...(isGuardInForce ? [] : unguardedImageWriters(view)),
+  ];
 
   const leaderRelease = leaderReleaseOf(view);
   return newestOf(leaderRelease === null ? earlierWriters : [...earlierWriters, leaderRelease]);

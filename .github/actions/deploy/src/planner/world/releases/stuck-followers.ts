@@ -1,23 +1,23 @@
-import { seriesOf } from '#compiler/releases/release-table.ts';
+import { isOfSeriesOrLater, seriesOf } from '#compiler/releases/release-table.ts';
 import { type ClusterView, type FeNode, observedReleases } from '../cluster-view.ts';
 import { formerAddress } from '../machines/moved-machines.ts';
 import { isCrashLooping } from '../nodes/node-state.ts';
 import { canElectLeaderWithout } from '../nodes/quorum.ts';
 import { votesByMetadata } from '../recovery/surviving-metadata.ts';
 
-/** Whether no node is known to have another series than the declared one, so that at most the patch changes. */
-export const staysInSeries = ({ frontends, backends, desired }: ClusterView): boolean =>
-  [...frontends, ...backends].every(node => {
+/** Whether no BE is known to have an older series than the declared one. An FE is then at most a patch ahead of them. */
+export const haveBackendsReachedSeries = ({ backends, desired }: ClusterView): boolean =>
+  backends.every(node => {
     const { tagged, reported } = observedReleases(node);
-    return seriesOf(tagged ?? reported ?? desired.version) === seriesOf(desired.version);
+    return isOfSeriesOrLater(tagged ?? reported ?? desired.version, seriesOf(desired.version));
   });
 
 /**
- * Returns the followers that have their metadata, but cannot run with their earlier patch: they keep crashing with it,
- * or their container is gone. Returns [] if there is a leader or the others can elect one, or if the series changes.
+ * Returns the followers that have their metadata, but cannot run with their earlier release: they keep crashing with it,
+ * or their container is gone. Returns [] if there is a leader or the others can elect one, or if the BEs lack the series.
  */
 export function followersStuckWithOtherPatch(view: ClusterView): FeNode[] {
-  if (view.rows !== null || !staysInSeries(view)) return [];
+  if (view.rows !== null || !haveBackendsReachedSeries(view)) return [];
 
   const crashesWithOtherImage = (node: FeNode) => isCrashLooping(node) && node.container?.image !== node.service.image;
   const stuckFollowers = view.frontends.filter(

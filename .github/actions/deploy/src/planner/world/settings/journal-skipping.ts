@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { type ClusterNode, type ClusterView, isContainerUpToDate, staleFiles } from '../cluster-view.ts';
+import { isCrashLooping } from '../nodes/node-state.ts';
 import { findReachedMachine, type JournalSkippingChange, type World } from '../world.ts';
 import { parseCompiledConf, parseConfBoolean } from './conf-values.ts';
 import { confPath, type MachineFileReader } from './live-changes.ts';
@@ -94,8 +95,13 @@ function getsDeclaredConf({ world, request }: ClusterView, node: ClusterNode): b
 }
 
 /** Returns the settings with which this FE skips entries that its declared definition would not, with their values. */
-export const removedSkipSettings = (view: ClusterView, node: ClusterNode): [name: string, value: string][] =>
-  Object.entries(pendingChangeOf(view, node)?.removed_values ?? {});
+export function removedSkipSettings(view: ClusterView, node: ClusterNode): [name: string, value: string][] {
+  const change = pendingChangeOf(view, node);
+
+  // A setting with which the FE crashes has not helped, so a person may correct it. Keeping it would skip a good entry.
+  const isCorrection = change?.skips_more === true && isCrashLooping(node);
+  return isCorrection ? [] : Object.entries(change?.removed_values ?? {});
+}
 
 export const stopsSkippingEntries = (view: ClusterView, node: ClusterNode): boolean =>
   removedSkipSettings(view, node).length > 0;

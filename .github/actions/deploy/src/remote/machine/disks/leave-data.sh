@@ -9,7 +9,7 @@ do_asideMetadata() {
   { mv -nT "$meta" "$aside" && [ ! -e "$meta" ] && mkdir -p "$meta"; } || die "$meta cannot be moved aside"
   inherit_own "$meta" "$aside"
   record_own "$meta/"
-  for record in joining founding refused; do rm -f "$dir/state/fe/$record" "$state_copy/$record"; done
+  for record in joining founding refused has-written; do rm -f "$dir/state/fe/$record" "$state_copy/$record"; done
   printf '%s\n' "$aside"
 }
 

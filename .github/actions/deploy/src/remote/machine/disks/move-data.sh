@@ -70,6 +70,8 @@ do_copyMetadata() {
     [ "$state" != running ] || docker start starrocks-fe
     die "$meta cannot be copied"
   }
+  # This note is about the release that the FE now leaves.
+  rm -f "$dir/state/fe/has-written"
 }
 
 # --- the steps of a pass

@@ -330,6 +330,7 @@ describe_fe() {
   add_lines "$2/switches" switch
   [ ! -e "$2/image-guard" ] || fact_text="${fact_text}guarded$line_end"
   add_lines "$2/image-guard" guard
+  [ ! -e "$2/has-written" ] || fact_text="${fact_text}has-written$line_end"
   add_lines "$2/uncompared" uncompared
   add_lines "$2/loads" loads
   add_lines "$2/peers" peer

@@ -20,12 +20,15 @@ const releaseAfter = (words: string, text: string): string | undefined =>
   new RegExp(`^${words} (${RELEASE})$`, 'm').exec(text)?.[1];
 
 /** @param text the FE's facts from observe.sh. The start script obeys the file whatever it holds, so any file counts. */
-export function parseImageGuard(text: string): Pick<FeState, 'image_guard'> {
+export function parseImageGuard(text: string): Pick<FeState, 'image_guard' | 'has_written_under_guard'> {
   if (!/^guarded$/m.test(text)) return {};
 
   const newer_writer = releaseAfter('guard writer', text);
   const own_setting = /^guard own true$/m.test(text);
-  return { image_guard: { own_setting, ...(newer_writer !== undefined && { newer_writer }) } };
+  return {
+    image_guard: { own_setting, ...(newer_writer !== undefined && { newer_writer }) },
+    ...(/^has-written$/m.test(text) && { has_written_under_guard: true }),
+  };
 }
 
 /** @param text the FE's facts from observe.sh */

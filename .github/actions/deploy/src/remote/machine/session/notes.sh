@@ -25,7 +25,7 @@ do_writeSwitches() {
 do_writeImageGuard() {
   file=$dir/state/fe/image-guard
   if [ $# -eq 0 ]; then
-    rm -f "$file" || die "$file cannot be removed"
+    rm -f "$file" "$dir/state/fe/has-written" || die "$file cannot be removed"
   else
     ! is_empty "$dir/state/fe" || record_own "$dir/state/fe/"
     { printf '%s\n' "$@" | put "$file" && sync "$file" "$dir/state/fe"; } || die "$file cannot be written"
