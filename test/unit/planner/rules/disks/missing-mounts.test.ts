@@ -3,6 +3,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { healthFindingsOf } from '#deploy/planner/world/health/cluster-health.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
@@ -78,6 +79,21 @@ describe('a file that a container mounts', () => {
     expect([...problems, ...postponed]).toMatchObject([{ code: 'E_FILE_MISSING', host: HOST }]);
     expect(restarted(adding, before)).not.toContain(HOST);
     expect(troublesOf(adding, before)).toEqual([]);
+  });
+
+  it.each([
+    ['the FE', { ...everything, service: 'starrocks-fe' }, []],
+    ['all nodes', everything, [`E_FILE_MISSING ${BE}`]],
+  ] as const)('keeps only its own node down in a deploy of %s', (_, request, refusals) => {
+    const bothGone = worldAfterHeartbeats(
+      desired,
+      withMachine(gone, HOST, machine => ({ ...machine, containers: [] })),
+    );
+    const { problems, postponed, waves } = makePlan(desired, bothGone, request);
+    const starts = waves.flatMap(wave => wave.steps).filter(({ action }) => action === 'start');
+
+    expect(starts.map(({ service }) => service)).toEqual(['starrocks-fe']);
+    expect([...problems, ...postponed].map(({ code, service }) => `${code} ${service}`)).toEqual(refusals);
   });
 
   it('may be gone if the deploy takes it out of cluster.yaml', () => {

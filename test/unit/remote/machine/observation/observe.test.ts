@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -458,6 +458,55 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
     write(m, 'state/fe/mounted.sha256', `${sha256('new')}  ${file}\n`);
     expect(await seenAfterStartAt(longAgo), 'only written again').toEqual({});
+  });
+
+  describe('the cost of mounted files', () => {
+    /** Both nodes mount these files, and a run has recorded their content at this time. */
+    function mounting(names: readonly string[], recordedAt: Date) {
+      const m = machine(shell);
+      const machine_files = names.map(name => ({ host: join(m.root, name), container: `/${name}` }));
+      for (const { host } of machine_files) writeFileSync(host, 'same');
+      for (const note of ['state/fe/mounted.sha256', 'state/be/mounted.sha256']) {
+        write(m, note, machine_files.map(({ host }) => `${sha256('same')}  ${host}\n`).join(''));
+        utimesSync(join(m.deploy, note), recordedAt, recordedAt);
+      }
+
+      const asked = join(m.root, 'asked');
+      const watch = (program: string, action = '') =>
+        m.fakeCommand(
+          program,
+          `case "$*" in *.jar) echo "$*" >>${asked}; ${action} ;; esac; PATH=\${PATH#*:}; exec ${program} "$@"`,
+        );
+      const host = {
+        ...m.host,
+        fe: m.host.fe && { ...m.host.fe, machine_files },
+        be: m.host.be.map(be => ({ ...be, machine_files })),
+      };
+      const askedFiles = () => (existsSync(asked) ? readFileSync(asked, 'utf8').match(/\w+\.jar/g) : []);
+      return { root: m.root, watch, askedFiles, observe: () => look(m, host) };
+    }
+
+    it('reads no file that is older than the record', async () => {
+      const { watch, askedFiles, observe } = mounting(['a.jar'], new Date(Date.now() + 60_000));
+      watch('sha256sum');
+      await observe();
+      expect(askedFiles()).toEqual([]);
+    });
+
+    it('reads a newer file once for all nodes, and no large one', async () => {
+      const { root, watch, askedFiles, observe } = mounting(['a.jar', 'large.jar'], new Date(0));
+      truncateSync(join(root, 'large.jar'), 2 ** 30);
+      watch('sha256sum');
+      await observe();
+      expect(askedFiles()).toEqual(['a.jar']);
+    });
+
+    it('gives up all files at the first mount that hangs, and calls none of them missing', async () => {
+      const { watch, askedFiles, observe } = mounting(['a.jar', 'b.jar'], new Date(0));
+      watch('stat', 'exec sleep 600');
+      expect((await observe()).missing_files).toBeUndefined();
+      expect(askedFiles()).toEqual(['a.jar']);
+    });
   });
 
   it('tells a start that Docker has failed at from a stop', async () => {

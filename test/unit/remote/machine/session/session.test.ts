@@ -1037,6 +1037,21 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     await s.run(activate('starrocks-be', 'old'));
   });
 
+  it('starts a container although a file is missing that only another service mounts', async () => {
+    const m = machine(shell);
+    m.container('starrocks-be', 'old');
+    const s = await locked(m);
+    await s.run(stage);
+    const staged = join(m.host.deploy_dir, '.staged', HOST_DIGEST, 'docker-compose.yml');
+    const mountingMissingFile = (service: string) =>
+      `  ${service}:\n    volumes:\n      - type: bind\n        source: /no/file\n`;
+
+    writeFileSync(staged, `  starrocks-fe:\n${mountingMissingFile('starrocks-be')}`);
+    expect((await problemOf(s.run(activate('starrocks-be', 'old')))).message).toContain('/no/file is missing there');
+    writeFileSync(staged, `${mountingMissingFile('starrocks-fe')}  starrocks-be:\n`);
+    await s.run(activate('starrocks-be', 'old'));
+  });
+
   it('notes the content of the mounted files with which a container restarts', async () => {
     const m = machine(shell);
     const file = join(m.root, 'keystore');

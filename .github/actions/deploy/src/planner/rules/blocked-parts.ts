@@ -36,7 +36,7 @@ export interface PartialRun {
 /** An empty node beside a refused one may lack the same disk, and would write its new data below the mount point. */
 function holdsNodeBack(refusal: Refusal, node: FeNode | BeNode): boolean {
   if (refusal.host !== node.host.address) return false;
-  return refusal.service === node.service.name || isEmptyNode(node);
+  return refusal.service === node.service.name || (isEmptyNode(node) && refusal.code !== 'E_FILE_MISSING');
 }
 
 function isEmptyNode(node: FeNode | BeNode): boolean {

@@ -26,6 +26,7 @@ import {
   staleFiles,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand } from '../world/disks/data-moves.ts';
+import { missingMountsOf } from '../world/disks/missing-mounts.ts';
 import { findClone } from '../world/machines/cloned-machines.ts';
 import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import { memoize } from '../world/memoize.ts';
@@ -45,7 +46,7 @@ import {
   otherEditLogPort,
   undeclaredMembers,
 } from '../world/nodes/unmatched-members.ts';
-import { planProblem, type Refusal } from '../world/refusal.ts';
+import { planProblem, type Refusal, startProblem } from '../world/refusal.ts';
 import type { World } from '../world/world.ts';
 import {
   backendsStoppedWithoutStorage,
@@ -131,6 +132,19 @@ const missingData: Guard = view => {
     ...nodesStartingWithoutData(view).map(dataMissingProblem),
   ];
 };
+
+/** Refuses a new container to a node whose machine lacks a file that it mounts. Other nodes there do not need that file. */
+const missingFiles: Guard = ({ frontends, backends }) =>
+  [...frontends, ...backends].flatMap(node => {
+    const keepsContainer = isContainerRunning(node) && isContainerUpToDate(node);
+    if (!node.isSelectedForRun || keepsContainer) return [];
+
+    return missingMountsOf({ ...node, container: null })
+      .filter(({ kind }) => kind === 'file')
+      .map(({ message, advice }) =>
+        startProblem(node, 'E_FILE_MISSING', `${message} ${MOUNTED_FILES_EXIST.whyItMatters}`, advice),
+      );
+  });
 
 /** Returns the chosen nodes whose containers a repair would start with an empty data folder. */
 function nodesStartingWithoutData({ request: { intent }, frontends, backends }: ClusterView): ClusterNode[] {
@@ -246,13 +260,13 @@ const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
     condition.factCommands === null &&
     condition.checkedBefore !== null &&
     condition !== NOT_IN_OTHER_CLUSTER &&
-    condition !== CLOCK_MATCHES_FRONTENDS,
+    condition !== CLOCK_MATCHES_FRONTENDS &&
+    condition !== MOUNTED_FILES_EXIST,
 );
 
-/** Leaves out what only a new container needs, such as Compose, free ports and the declared memory and files. */
+/** Leaves out what only a new container needs, such as Compose, free ports and the declared memory. */
 const CONDITIONS_OF_EXISTING_CONTAINERS = PER_MACHINE_CONDITIONS.filter(
-  condition =>
-    condition === DOCKER_WORKS || (condition.checkedBefore !== 'anything' && condition !== MOUNTED_FILES_EXIST),
+  condition => condition === DOCKER_WORKS || condition.checkedBefore !== 'anything',
 );
 
 const lacksRoot = ({ host, machine }: ReachedMachine): boolean => sshUserLacksRoot(host, machine);
@@ -401,6 +415,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     // Only a deploy makes the cluster follow cluster.yaml, so only a deploy minds what that file cannot ask for.
     unknownMembers,
     movedFrontendPorts,
+    missingFiles,
     releaseProblems,
     skippedEntriesProblems,
     storageMismatchProblems,

@@ -10,7 +10,7 @@ do_activate() {
   old_digest=$(replaceable_digest "$service" "$state" "$seen_digest" "$new_digest") || die "$old_digest"
   dropped_storage=$(check_data_folders "$service" "$state" "$mounts") || die "$dropped_storage"
   [ "$old_digest" != "$new_digest" ] || exit_if_active "$service" "$state"
-  check_mounted_files "$upload"
+  check_mounted_files "$upload" "$service"
 
   record_new_folders "$service" "$state" "$folders" || exit 1
   keep_secrets "$service"
@@ -125,23 +125,29 @@ exit_if_active() {
   exit 0
 }
 
-# check_mounted_files UPLOAD: those of fe_files and be_files must be there. Compose would say so too, but only when the old
+# check_mounted_files UPLOAD SERVICE: its fe_files or be_files must be there. Compose would say so too, but only when the old
 # container may be gone.
 check_mounted_files() {
-  mounted_files_in "$dir/.staged/$1/docker-compose.yml" | while read -r mounted_file; do
+  mounted_files_in "$dir/.staged/$1/docker-compose.yml" "$2" | while read -r mounted_file; do
     [ -e "$mounted_file" ] || die "$mounted_file is missing there: put it there, or correct fe_files and be_files in cluster.yaml"
   done || exit 1
 }
 
-# mounted_files_in COMPOSE_FILE
-mounted_files_in() { sed -n 's/^ *source: \(\/.*\)$/\1/p' "$1" 2>/dev/null; }
+# mounted_files_in COMPOSE_FILE SERVICE
+mounted_files_in() {
+  awk -v service="$2:" '/^  [a-z]/ { is_other = $1 != service } !is_other && sub(/^ *source: \//, "/")' "$1" 2>/dev/null
+}
 
-# note_mounted_files SERVICE: with these checksums, a file that is only written again does not count as changed
+# note_mounted_files SERVICE: with these checksums, a file that is only written again does not count as changed. observe.sh
+# compares no file of over 64 MiB.
 note_mounted_files() (
-  sums=$(mounted_files_in "$(our_file docker-compose.yml)" | while read -r file; do [ ! -f "$file" ] || sha256sum "$file"; done)
   case $1 in starrocks-[fb]e* | starrocks-cn) ;; *) exit 0 ;; esac
+  note=$dir/state/${1#starrocks-}/mounted.sha256
+  sums=$(mounted_files_in "$(our_file docker-compose.yml)" "$1" | while read -r file; do
+    timeout -s KILL 5 find -L "$file" -maxdepth 0 -type f -size -67108865c -exec sha256sum {} + || break
+  done)
   # A file may be a short password.
-  [ -z "$sums" ] || { make_parent "$dir/state/${1#starrocks-}/." && umask 077 && write "$dir/state/${1#starrocks-}/mounted.sha256" "$sums"; }
+  if [ -n "$sums" ]; then make_parent "$note" && umask 077 && write "$note" "$sums"; elif [ -e "$note" ]; then rm -f "$note"; fi
   exit 0
 ) 2>/dev/null
 

@@ -472,18 +472,49 @@ report_other_conf() {
   [ ! -r "$dir/.held/$1" ] || fact text ".held/$1$line_end$(head -c 100000 "$dir/.held/$1")$line_end"
 }
 
+# ask_about_file COMMAND...: sets `text` to its output. A mount may hang, so after one timeout no file is asked any more.
+ask_about_file() {
+  text=''
+  [ -z "$is_mount_hung" ] || return 1
+  text=$(timeout -s KILL 2 "$@" 2>/dev/null) && return
+  case $? in 124 | 137) is_mount_hung=yes ;; esac
+  return 1
+}
+
+# has_recorded_content PATH BYTES SUMS: reads each file once, and at most `bytes_to_hash` of all files together
+has_recorded_content() {
+  case $mounted_sums in
+    *"  $1$line_end"*) ;;
+    *)
+      [ "$2" -le "$bytes_to_hash" ] || return 1
+      bytes_to_hash=$((bytes_to_hash - $2))
+      ask_about_file sha256sum "$1" || return 1
+      mounted_sums=$mounted_sums$text$line_end
+      ;;
+  esac
+  sum=${mounted_sums%%"  $1$line_end"*}
+  grep -qxF "${sum##*"$line_end"}  $1" "$3"
+}
+
 # report_mounted_file SERVICE PATH: reports that it is missing, or else its time unless it is as at the last start by a run
 report_mounted_file() {
-  find_existing "$2"
-  if [ "$existing_path" != "$2" ]; then
+  if ! ask_about_file stat -Lc '%Z %s' "$2"; then
+    [ -z "$is_mount_hung" ] || return 0
+    find_existing "$2"
     # A folder that this user cannot enter may hold the file.
-    if [ -x "$existing_path" ] || [ ! -d "$existing_path" ]; then fact missing-file "$2"; fi
+    if [ "$existing_path" != "$2" ] && { [ -x "$existing_path" ] || [ ! -d "$existing_path" ]; }; then fact missing-file "$2"; fi
     return
   fi
-  sums=$dir/state/${1#starrocks-}/mounted.sha256
   [ -f "$2" ] || return 0
-  if [ -r "$sums" ] && sum=$(timeout 3 sha256sum "$2" 2>/dev/null) && grep -qxF "$sum" "$sums"; then return; fi
-  fact written-file "$1 $2 $({ stat -c %Z "$2" && stat -Lc %Z "$2"; } | sort -n | tail -n 1)"
+
+  # A link that points to another file is a change too.
+  written_at=${text% *} bytes=${text#* } linked_at=$(stat -c %Z "$2")
+  [ "$written_at" -ge "$linked_at" ] || written_at=$linked_at
+  sums=$dir/state/${1#starrocks-}/mounted.sha256
+  if [ -r "$sums" ]; then
+    if [ "$written_at" -lt "$(stat -c %Y "$sums")" ] || has_recorded_content "$2" "$bytes" "$sums"; then return; fi
+  fi
+  fact written-file "$1 $2 $written_at"
 }
 
 # report_vacant_storage MOUNTS DECLARED: a BE may leave a folder behind that nobody declares any more, if that is empty
@@ -705,6 +736,8 @@ while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
 has_docker='' inspected='' file_hashes='' ports=' ' images='' declared_storage=$line_end
 # Lines `SERVICE NAME FOLDER` of what the containers mount, and lines `FILE FOLDER` of what a member lacks.
 data_mounts='' missing_data=''
+# The checksums of mounted files so far, and what may still be read for more.
+mounted_sums='' bytes_to_hash=67108864 is_mount_hung=''
 # locate_data sorts the folders of nodes whose data is on the move into these.
 copy_notes='' occupied_folders='' moved_by_hand='' former_folders=''
 
