@@ -71,9 +71,9 @@ describe("a node's secret", () => {
 
   it('stays when a run has the replaced value, and reaches a new machine', async () => {
     project.env = { LAKE: 'first-value' };
-    const { outcome, dangers } = await restart();
-    expect([outcome, stored()]).toEqual(['changed', 'second-value']);
-    expect(dangers).toContainEqual(expect.stringMatching(/^LAKE is outdated/));
+    const { outcome, waiting } = await restart();
+    expect([outcome, stored()]).toEqual(['differs', 'second-value']);
+    expect(waiting).toMatchObject([{ code: 'E_SECRET_OUTDATED', message: expect.stringMatching(/^LAKE is outdated/) }]);
 
     declare(900, 3);
     await cluster.deploy();

@@ -95,12 +95,24 @@ describe('a cluster on object storage', () => {
   it('keeps the new key if a deploy has the replaced one, and holds back only the properties', async () => {
     cluster.project.env = { ...KEYS };
     expect(await cluster.deploy()).toMatchObject({
-      outcome: 'unchanged',
-      dangers: [expect.stringMatching(/^S3_ID and S3_KEY are outdated.*--revert-secrets/)],
+      outcome: 'differs',
+      steps: [],
+      waiting: [
+        {
+          message: expect.stringMatching(/^S3_ID and S3_KEY are outdated/),
+          hint: expect.stringContaining('--revert-secrets'),
+        },
+      ],
     });
     region = 'eu-west-1';
     declare();
-    expect(await cluster.run('deploy')).toMatchObject({ steps: [], waiting: [{ code: 'E_SECRET_OUTDATED' }] });
+    expect(await cluster.run('deploy')).toMatchObject({
+      steps: [],
+      waiting: [
+        { code: 'E_SECRET_OUTDATED', message: expect.stringContaining('new properties') },
+        { code: 'E_SECRET_OUTDATED' },
+      ],
+    });
     region = 'us-east-1';
   });
 

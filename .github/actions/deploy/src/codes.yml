@@ -454,8 +454,8 @@ runs:
       means: "A setting could not be applied to a running node."
       do: "Deploy again, which restarts that node."
     E_SECRET_OUTDATED:
-      means: "The properties of `shared_data` have changed, but the run has bucket keys that an earlier deploy has replaced."
-      do: "Give the run the current keys, or [go back on purpose](settings.md#change-a-secret)."
+      means: "The run has a secret that an earlier run has replaced. So the cluster keeps its newer ones, and new properties of `shared_data` wait."
+      do: "Give the run the current secrets, or [go back on purpose](settings.md#change-a-secret)."
     E_SETTING_DRIFT:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
       do: "Run `starrocks-ha restart`, or write the running value into `cluster.yaml`. A [secret](settings.md#secrets) goes into an environment variable instead."

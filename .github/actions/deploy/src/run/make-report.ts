@@ -36,7 +36,13 @@ import { isUnreachedHostProblem } from '../report/verdict.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { hungNodeWarnings } from './hung-nodes.ts';
 import type { RunOptions, RunState } from './run-state.ts';
-import { approvableSecrets, secretClauses, secretWarnings } from './secret-changes.ts';
+import {
+  approvableSecrets,
+  outdatedSecretWarnings,
+  secretClauses,
+  secretWarnings,
+  withheldSecrets,
+} from './secret-changes.ts';
 
 /** The options of a run that its report shows. */
 type ReportOptions = Pick<
@@ -50,7 +56,7 @@ export function buildRunReport(
   machines: Pick<ClusterMachines, 'unreached'>,
   fullState: RunState,
 ): RunReport {
-  const state = withoutBlacklistRemovalSteps(fullState);
+  const state = withWithheldSecrets(options, withoutBlacklistRemovalSteps(fullState));
   const { cluster } = options.desired;
 
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
@@ -112,6 +118,7 @@ export function buildRunReport(
     dangers: mergeSentencesAcrossHosts(
       [
         ...(options.warnings ?? []),
+        ...(secrets && !changesCluster(options) ? outdatedSecretWarnings(secrets, options.mode) : []),
         ...(secrets ? secretWarnings(cluster, secrets) : []),
         ...(onlyObserves ? [] : (plan?.dangers ?? [])),
         ...dangersOfRun(options, state),
@@ -225,6 +232,17 @@ function memberChangesOfPlan(desired: ClusterJson, { plan, worldBefore }: RunSta
   // new.
   const isKnown = worldBefore.cluster.known || readOnlyView(desired, worldBefore).frontends.every(wasNodeNeverDeployed);
   return isKnown ? expectedMemberChanges(worldBefore, plan.worldAfter) : null;
+}
+
+const changesCluster = ({ mode, dryRun }: ReportOptions): boolean =>
+  VERB_DESCRIPTIONS[mode].kind === 'change' && dryRun !== true;
+
+/** A run that withholds a secret which it was given has not done all that it was asked to do. */
+function withWithheldSecrets(options: ReportOptions, state: RunState): RunState {
+  const { secrets, postponed, problems } = state;
+  if (!secrets || !changesCluster(options) || problems.some(({ code }) => code === 'E_SECRET_OUTDATED')) return state;
+
+  return { ...state, postponed: [...postponed, ...withheldSecrets(secrets, VERB_DESCRIPTIONS[options.mode].intent)] };
 }
 
 function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {

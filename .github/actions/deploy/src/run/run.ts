@@ -49,7 +49,7 @@ import {
 } from './planning.ts';
 import { collectLogs, diagnoseRun, preflight, preflightWarnings, probeForDiagnosisEarly } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
-import { checkSecretsAreApproved, compareSecrets } from './secret-changes.ts';
+import { checkSecretsAreApproved, checkSecretsAreOneSet, compareSecrets } from './secret-changes.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
 import { stoppedNodeWarnings } from './stopped-nodes.ts';
 import { withUnfinishedWork } from './unfinished-work.ts';
@@ -321,8 +321,8 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
 
   const secrets = await compareSecrets(options, machines, world, plan);
   updateRunState(state, { secrets });
-  const unapproved = checkSecretsAreApproved(options, secrets);
-  if (unapproved !== null) return [unapproved];
+  const wrongSecrets = checkSecretsAreOneSet(secrets, options.mode) ?? checkSecretsAreApproved(options, secrets);
+  if (wrongSecrets !== null) return [wrongSecrets];
 
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
   const { isDone, ...result } = await applyPlan(options, machines, clients, world, plan);

@@ -1,9 +1,12 @@
 /** Finds out which secrets a run changes, and names them by their environment variables. */
+
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
+import type { PlannerIntent, Verb } from '../base/verbs.ts';
 import type { Plan } from '../planner/plan/plan.ts';
+import { planProblem, type Refusal } from '../planner/world/refusal.ts';
 import {
   adviceForOutdatedSecrets,
   bucketKeyVariables,
@@ -36,7 +39,7 @@ export async function compareSecrets(
   const ofBucket = compareBucketKeys(options, world);
   return {
     ofNodes: machines.nodeSecrets.changesAtStartOf(new Set(startingNodes)),
-    ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [] },
+    ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [], fresh: [] },
   };
 }
 
@@ -60,6 +63,7 @@ function compareBucketKeys({ desired, service_secrets = {} }: RunOptions, { clus
   return {
     changed: volume?.keys_of_run === 'new' ? variables : [],
     outdated: volume?.keys_of_run === 'outdated' ? variables : [],
+    fresh: volume?.keys_of_run === 'new' ? variables : [],
     unknown: isCompared ? [] : variables,
   };
 }
@@ -70,10 +74,37 @@ export const secretClauses = ({ ofBucket, ofNodes }: RunSecrets): string[] => [
   ...(ofNodes.changed.length === 0 ? [] : [`changes the secret in ${joinWithAnd(ofNodes.changed)}`]),
 ];
 
+function outdatedProblem({ outdated }: SecretChanges, verb: 'deploy' | 'restart'): Refusal[] {
+  if (outdated.length === 0) return [];
+  return [planProblem('E_SECRET_OUTDATED', null, describeOutdatedSecrets(outdated), adviceForOutdatedSecrets(verb))];
+}
+
+/** Returns what a run leaves undone because it keeps the cluster's newer secrets. Only a deploy sets bucket keys. */
+export const withheldSecrets = ({ ofBucket, ofNodes }: RunSecrets, intent: PlannerIntent): Refusal[] => [
+  ...(intent === 'converge' ? outdatedProblem(ofBucket, 'deploy') : []),
+  ...outdatedProblem(ofNodes, 'restart'),
+];
+
+/** Refuses a run that has both new and replaced values. Only a person knows whether they belong together. */
+export function checkSecretsAreOneSet({ ofBucket, ofNodes }: RunSecrets, verb: Verb): Refusal | null {
+  const outdated = [...new Set([...ofBucket.outdated, ...ofNodes.outdated])];
+  const fresh = [...new Set([...ofBucket.fresh, ...ofNodes.fresh])];
+  if (outdated.length === 0 || fresh.length === 0) return null;
+
+  const message = `This run has a new secret in ${joinWithAnd(fresh)}, and a replaced one in ${joinWithAnd(outdated)}. They may not work together.`;
+  const advice = adviceForOutdatedSecrets(verb === 'deploy' || verb === 'start' ? verb : 'restart');
+  return planProblem('E_SECRET_OUTDATED', null, message, advice);
+}
+
+/** Warns of outdated secrets in a run that only looks ahead. A run that changes the cluster lists them as left undone. */
+export function outdatedSecretWarnings(secrets: RunSecrets, verb: Verb): string[] {
+  const mixed = checkSecretsAreOneSet(secrets, verb);
+  const problems = mixed === null ? withheldSecrets(secrets, 'converge') : [mixed];
+  return problems.map(({ message, hint }) => `${message} ${hint}`);
+}
+
 export function secretWarnings({ backup }: ClusterJson, { ofBucket, ofNodes }: RunSecrets): string[] {
-  const outdatedWarning = ({ outdated }: SecretChanges, verb: 'deploy' | 'restart'): string[] =>
-    outdated.length === 0 ? [] : [`${describeOutdatedSecrets(outdated)} ${adviceForOutdatedSecrets(verb).hint}`];
-  const warnings = [...outdatedWarning(ofBucket, 'deploy'), ...outdatedWarning(ofNodes, 'restart')];
+  const warnings: string[] = [];
 
   if (ofNodes.unknown.length > 0)
     warnings.push(

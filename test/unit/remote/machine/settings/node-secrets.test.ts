@@ -1,6 +1,7 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { NodeSecrets, readSecretsFiles, type SecretsFile } from '#deploy/remote/machine/settings/node-secrets.ts';
+import { checkSecretsAreOneSet } from '#deploy/run/secret-changes.ts';
 import { cluster } from '../../../planner/plan/worlds.ts';
 
 const [A, B, C] = ['10.0.0.1/starrocks-fe', '10.0.0.2/starrocks-fe', '10.0.0.3/starrocks-fe'] as const;
@@ -18,7 +19,7 @@ function start(nodes: string[], value: string | null, { variable = 'LDAP', rever
   return secrets.changesAtStartOf(new Set(nodes));
 }
 
-const NOTHING = { changed: [], outdated: [], unknown: [] };
+const NOTHING = { changed: [], outdated: [], fresh: [], unknown: [] };
 
 beforeEach(() => {
   files = new Map();
@@ -27,7 +28,7 @@ beforeEach(() => {
 });
 
 it('a new value is named, and no file keeps an earlier one', () => {
-  expect(start([A, B], 'third')).toEqual({ ...NOTHING, changed: ['LDAP'] });
+  expect(start([A, B], 'third')).toEqual({ ...NOTHING, changed: ['LDAP'], fresh: ['LDAP'] });
   expect(start([A, B], 'third')).toEqual(NOTHING);
   expect([...files.values()].flatMap(file => [...file]).join()).not.toMatch(/first|second/);
 });
@@ -42,6 +43,58 @@ it('a new node gets the newer value, and still knows the replaced one when the o
   start([C], 'first');
   for (const node of [A, B]) files.delete(node);
   expect([start([C], 'first').outdated, values()]).toEqual([['LDAP'], ['second']]);
+});
+
+it('a value with which a new node joins replaces that of the others', () => {
+  start([C], 'third');
+  expect([start([C], 'second').outdated, values()]).toEqual([['LDAP'], ['second', 'second', 'third']]);
+  expect([start([A, B, C], 'third').outdated, values()]).toEqual([[], ['third', 'third', 'third']]);
+});
+
+describe('a user and its password', () => {
+  const hosts = hostsWith('').map(host => ({
+    ...host,
+    fe: host.fe && { ...host.fe, secrets: { USR: 'USER', PWD: 'PASSWORD' } },
+  }));
+  const logins = () => [...files.values()].map(file => `${file.get('USR')}/${file.get('PWD')}`);
+
+  function startWith(nodes: string[], login: string, policy: 'keep newer' | 'revert' = 'keep newer') {
+    const [USER = '', PASSWORD = ''] = login.split('/');
+    const secrets = new NodeSecrets(hosts, { USER, PASSWORD }, policy);
+    secrets.addFiles(files);
+    for (const node of nodes) files.set(node, secrets.fileFor(node));
+    return checkSecretsAreOneSet({ ofNodes: secrets.changesAtStartOf(new Set(nodes)), ofBucket: NOTHING }, 'restart');
+  }
+
+  beforeEach(() => {
+    files = new Map();
+    startWith([A, B], 'blue/january');
+    startWith([A, B], 'green/february');
+  });
+
+  it('are never mixed: a replaced user with a new password is refused, until a person confirms it', () => {
+    expect(startWith([A], 'blue/march')).toMatchObject({
+      code: 'E_SECRET_OUTDATED',
+      message: expect.stringContaining('a new secret in PASSWORD, and a replaced one in USER'),
+      hint: expect.stringContaining('--revert-secrets'),
+    });
+    expect(logins()).toEqual(['green/february', 'green/february']);
+
+    expect(startWith([A, B], 'blue/march', 'revert')).toBeNull();
+    expect(startWith([A, B], 'blue/march')).toBeNull();
+    expect(logins()).toEqual(['blue/march', 'blue/march']);
+  });
+
+  it('may change one at a time', () => {
+    expect(startWith([A, B], 'green/march')).toBeNull();
+    expect(logins()).toEqual(['green/march', 'green/march']);
+  });
+
+  it('reach a new node from one other node, while a change is cut off', () => {
+    startWith([B], 'red/march');
+    expect(startWith([C], 'blue/january')).toBeNull();
+    expect(logins()).toEqual(['green/february', 'red/march', 'green/february']);
+  });
 });
 
 it('a change that was cut off is not undone, and can be finished', () => {

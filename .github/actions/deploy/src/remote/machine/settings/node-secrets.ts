@@ -72,13 +72,18 @@ const unreadError = ({ address, deploy_dir }: CompiledHost): DeployError =>
 /** Environment variables, by what the start of some nodes does with their secrets. */
 export interface SecretChanges {
   readonly changed: readonly string[];
-  /** The nodes keep a newer value. */
+  /** The run's value has been replaced, so the nodes keep a newer one. */
   readonly outdated: readonly string[];
+  /** The run's value is new to the cluster. */
+  readonly fresh: readonly string[];
   /** The run lacks the variable, which only a run that changes nothing may. */
   readonly unknown: readonly string[];
 }
 
-/** Chooses the secrets with which each node starts: those of the run, unless an earlier run has replaced them. */
+/**
+ * Chooses the secrets with which each node starts. They are one set, such as a user and its password. A node gets all
+ * values of the run, unless an earlier run has replaced one of them. Then it keeps all of its own.
+ */
 export class NodeSecrets {
   readonly #declared: readonly DeclaredSecret[];
   readonly #given: Readonly<Record<string, string>>;
@@ -105,7 +110,7 @@ export class NodeSecrets {
 
   /** Returns the file with which a node starts; it is empty for a node without secrets. */
   fileFor(node: string): SecretsFile {
-    const secrets = this.#declared.filter(secret => secret.node === node);
+    const secrets = this.#secretsOf(node);
     const file = new Map(secrets.map(secret => [secret.name, this.#chosenValue(secret)]));
 
     const byVariable = groupBy(secrets, ({ variable }) => variable);
@@ -121,9 +126,18 @@ export class NodeSecrets {
 
     return {
       changed: variablesOf(secret => hasValue(secret) && this.#storedValue(secret) !== this.#chosenValue(secret)),
-      outdated: variablesOf(secret => this.#holderOfNewerValue(secret) !== undefined),
+      outdated: variablesOf(secret => this.#isOutdated(secret)),
+      fresh: variablesOf(secret => this.#isFresh(secret)),
       unknown: variablesOf(secret => hasValue(secret) && this.#given[secret.variable] === undefined),
     };
+  }
+
+  #secretsOf(node: string): DeclaredSecret[] {
+    return this.#declared.filter(secret => secret.node === node);
+  }
+
+  #ofSameVariable({ variable }: DeclaredSecret): DeclaredSecret[] {
+    return this.#declared.filter(other => other.variable === variable);
   }
 
   #storedValue({ node, name }: DeclaredSecret): string | undefined {
@@ -135,36 +149,60 @@ export class NodeSecrets {
     return entries.filter(entry => entry.startsWith(`${variable}:`));
   }
 
-  /** Finds a node on which the run's value has been replaced. A node that is new learns that only from the others. */
-  #holderOfNewerValue({ variable }: DeclaredSecret): DeclaredSecret | undefined {
-    const given = this.#given[variable];
-    if (given === undefined || this.#policy === 'revert') return undefined;
-    return this.#declared.find(
+  /** Finds a node on which this value has been replaced. A node that is new learns that only from the others. */
+  #holderOfNewerValue(secret: DeclaredSecret, value: string): DeclaredSecret | undefined {
+    return this.#ofSameVariable(secret).find(
       other =>
-        other.variable === variable &&
-        this.#storedValue(other) !== undefined &&
-        this.#replacedValues(other).some(entry => standsFor(entry, given)),
+        this.#storedValue(other) !== undefined && this.#replacedValues(other).some(entry => standsFor(entry, value)),
     );
   }
 
-  #chosenValue(secret: DeclaredSecret): string {
-    const holder = this.#holderOfNewerValue(secret);
-    if (holder !== undefined) return this.#storedValue(secret) ?? this.#storedValue(holder) ?? '';
-    return this.#given[secret.variable] ?? this.#storedValue(secret) ?? '';
+  /** Whether the run would give the node a value that it does not have, and that an earlier run has replaced. */
+  #isOutdated(secret: DeclaredSecret): boolean {
+    const given = this.#given[secret.variable];
+    if (given === undefined || given === this.#storedValue(secret) || this.#policy === 'revert') return false;
+
+    return this.#holderOfNewerValue(secret, given) !== undefined;
   }
 
-  /** A new node takes over the list of another, so that the list outlives the machines. */
+  #isFresh(secret: DeclaredSecret): boolean {
+    const given = this.#given[secret.variable];
+    if (given === undefined || this.#isOutdated(secret)) return false;
+
+    const witnesses = this.#storedValue(secret) === undefined ? this.#ofSameVariable(secret) : [secret];
+    return witnesses.every(witness => this.#storedValue(witness) !== given);
+  }
+
+  #chosenValue(secret: DeclaredSecret): string {
+    const given = this.#given[secret.variable];
+    const outdated = this.#secretsOf(secret.node).find(other => this.#isOutdated(other));
+    if (outdated === undefined) return given ?? this.#storedValue(secret) ?? '';
+
+    // A new node takes its whole set from one other node, because the nodes may be in the middle of a change.
+    const holder = this.#holderOfNewerValue(outdated, this.#given[outdated.variable] ?? '');
+    const ofHolder = this.#ofSameVariable(secret).find(({ node }) => node === holder?.node);
+    const source = [secret, ofHolder, this.#holderOfNewerValue(secret, given ?? '')].flatMap(one => one ?? []);
+    return source.map(one => this.#storedValue(one)).find(value => value !== undefined) ?? given ?? '';
+  }
+
+  /** Returns the list of replaced values for a node's new file. */
   #replacedAfterStart(secret: DeclaredSecret): string[] {
-    const { variable } = secret;
     const stored = this.#storedValue(secret);
     const chosen = this.#chosenValue(secret);
-    const isAlike = (other: DeclaredSecret): boolean =>
-      other.variable === variable && this.#storedValue(other) === chosen;
-    if (stored === undefined) return this.#replacedValues(this.#declared.find(isAlike) ?? secret);
     if (stored === chosen) return this.#replacedValues(secret);
 
-    const earlier = this.#replacedValues(secret).filter(entry => !standsFor(entry, chosen));
-    return [`${variable}:${this.#salt}:${slowHash(stored, this.#salt)}`, ...earlier].slice(0, REMEMBERED_SECRETS);
+    // A new node takes over the list of another, so that the list outlives the machines. If no other node has its value
+    // yet, it replaces theirs.
+    const predecessors = stored === undefined ? this.#ofSameVariable(secret) : [secret];
+    const alike = predecessors.find(other => this.#storedValue(other) === chosen);
+    if (alike !== undefined) return this.#replacedValues(alike);
+
+    const replacedNow = new Set(predecessors.flatMap(other => this.#storedValue(other) ?? []));
+    const entries = [
+      ...[...replacedNow].map(value => `${secret.variable}:${this.#salt}:${slowHash(value, this.#salt)}`),
+      ...predecessors.flatMap(other => this.#replacedValues(other)).filter(entry => !standsFor(entry, chosen)),
+    ];
+    return [...new Set(entries)].slice(0, REMEMBERED_SECRETS);
   }
 }
 
