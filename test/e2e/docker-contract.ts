@@ -83,6 +83,24 @@ export function dockerContract(machine: () => Machine): void {
     expect(mounts).toEqual([`/opt/starrocks/fe/meta ${folder()}/data`, `/opt/starrocks/run/conf/fe ${folder()}/conf`]);
   });
 
+  it('`compose up` fails for a missing file only if the service that it starts mounts it', async () => {
+    const withFile = service()
+      .replace('services:\n', '')
+      .replaceAll('starrocks-fe', 'starrocks-be')
+      .replace(
+        /volumes: .*/,
+        'volumes: [{ type: bind, source: /no/file, target: /file, bind: { create_host_path: false } }]',
+      );
+    await write('docker-compose.yml', service(withFile));
+
+    const refused = await compose('up', '-d', '--no-deps', '--pull', 'never', 'starrocks-be');
+    const started = await up();
+    await write('docker-compose.yml', service());
+
+    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('path does not exist: /no/file')]);
+    expect(started.code, started.stderr).toBe(0);
+  });
+
   it('`compose config` prints a resolved definition for which `up` keeps the same container', async () => {
     const before = await id();
     const printed = await docker(

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { parse, stringify } from 'yaml';
 
@@ -20,7 +20,12 @@ export interface Rendered {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
-  readonly mounts: readonly { readonly source: string; readonly target: string; readonly readOnly: boolean }[];
+  readonly mounts: readonly {
+    readonly source: string;
+    readonly target: string;
+    readonly readOnly: boolean;
+    readonly mustExist?: true;
+  }[];
   readonly stopSignal: NodeJS.Signals;
   readonly graceMs: number;
   readonly health: {
@@ -183,9 +188,7 @@ interface LongVolume {
 function mount(volume: string | LongVolume, folder: string): Rendered['mounts'][number] {
   if (typeof volume === 'object') {
     const { source, target } = volume;
-    if (!existsSync(source))
-      throw new DockerError(`invalid mount config for type "bind": bind source path does not exist: ${source}`);
-    return { source, target, readOnly: false };
+    return { source, target, readOnly: false, mustExist: true };
   }
   const [source = '', target = '', mode = 'rw'] = volume.split(':');
   if (!(isAbsolute(source) || source.startsWith('./')) || !isAbsolute(target))

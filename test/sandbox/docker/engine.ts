@@ -361,6 +361,9 @@ export class Engine {
     const there = this.#containers.get(service.container);
     const { id, content } = this.#image(service.image);
     if (!anew && there?.service.definition === service.definition && there.imageId === id) return there;
+    const missing = service.mounts.find(({ source, mustExist }) => mustExist && !existsSync(source));
+    if (missing !== undefined)
+      throw new DockerError(`invalid mount config for type "bind": bind source path does not exist: ${missing.source}`);
     await there?.stop();
     const root = containerRoot(this.#options.folder, service.container);
     rmSync(root, { recursive: true, force: true });
