@@ -295,6 +295,18 @@ describe.each([
   });
 });
 
+describe('the rollback of an upgrade that 0.10.0 has left with two newer FEs', () => {
+  it('keeps them from writing its image', () => {
+    const problem = proofOf(older, meets(older, unguarded(afterFrontends(2))));
+    expect(problem, problem?.message).toBeNull();
+  });
+
+  it('moves no metadata aside if one of them may have written the last image', () => {
+    const world = meets(older, settled(newer, unguarded(afterFrontends(2)), CREATE_IMAGE));
+    expect(plannedSteps(older, world)).toEqual([]);
+  });
+});
+
 describe('an FE that cannot load the metadata', () => {
   it('is not told to rejoin, because it would copy the same metadata', () => {
     const request = { hosts: new Set(['10.0.0.2']), service: FE, intent: 'rejoin' } as const;

@@ -25,14 +25,20 @@ export function metadataViolations(desired: ClusterJson, world: World, operation
     return isExposed ? ['a newer FE may write the image that an older leader asks for'] : [];
   }
 
-  const exposedBefore = exposedFrontends(world, 'ever');
-  const worldAfter = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
-  const exposed = exposedBefore.length > 0 || lacksQuorum(world) ? [] : exposedFrontends(worldAfter, 'ever');
-
+  const exposed = newlyExposedFrontends(desired, world, operation);
   return [
     ...unloadableStart(desired, world, operation),
     ...(exposed.length > 0 ? [`a newer FE may write an image whenever ${exposed.join(' or ')} leads`] : []),
   ];
+}
+
+function newlyExposedFrontends(desired: ClusterJson, world: World, operation: Operation): string[] {
+  const staysAtOneRelease = rowsOf(world)
+    .flatMap(releaseIn)
+    .every(release => release === desired.version);
+  if (staysAtOneRelease || lacksQuorum(world) || exposedFrontends(world, 'ever').length > 0) return [];
+
+  return exposedFrontends(worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world)), 'ever');
 }
 
 function concernsWriters(operation: Operation): boolean {
