@@ -134,10 +134,11 @@ const missingData: Guard = view => {
 };
 
 /** Refuses a new container to a node whose machine lacks a file that it mounts. Other nodes there do not need that file. */
-const missingFiles: Guard = ({ frontends, backends }) =>
+const missingFiles: Guard = ({ frontends, backends }, chosen) =>
   [...frontends, ...backends].flatMap(node => {
     const keepsContainer = isContainerRunning(node) && isContainerUpToDate(node);
-    if (!node.isSelectedForRun || keepsContainer) return [];
+    if (!node.isSelectedForRun || keepsContainer || node.machine?.missing_files === undefined) return [];
+    if (chosen.every(({ host }) => host !== node.host)) return [];
 
     return missingMountsOf({ ...node, container: null })
       .filter(({ kind }) => kind === 'file')
