@@ -137,7 +137,7 @@ const HINTS: ReadonlyMap<string, string> = new Map([
   ),
   ...hintFor(
     ['plugins', 'plugin', 'audit_log', 'audit_loader', 'auditloader'],
-    'Delete it: a plugin is installed by SQL. .github/actions/deploy/docs/settings.md#audit-log-in-a-table has the steps.',
+    'Delete it: a plugin is installed by SQL. .github/actions/deploy/docs/audit-log.md has the steps.',
   ),
 ]);
 

@@ -2,6 +2,7 @@
 
 import action from '../../../docs/action.md';
 import approvals from '../../../docs/approvals.md';
+import auditLog from '../../../docs/audit-log.md';
 import backup from '../../../docs/backup.md';
 import backupBucket from '../../../docs/backup-bucket.md';
 import backupContents from '../../../docs/backup-contents.md';
@@ -77,6 +78,7 @@ export const MANUAL_FOLDER = '.github/actions/deploy/docs';
 const PAGES: Readonly<Record<string, string>> = {
   'action.md': action,
   'approvals.md': approvals,
+  'audit-log.md': auditLog,
   'backup-bucket.md': backupBucket,
   'backup-contents.md': backupContents,
   'backup.md': backup,
