@@ -1,4 +1,4 @@
-/* What the name of an image says about its content, before anybody has looked inside. */
+/* Tells from an image's name whether it is official, and which release its tag claims. */
 
 import { isAtLeast, RECOMMENDED_RELEASE, RELEASE_SERIES, releaseOfImage } from './release-table.ts';
 

@@ -14,7 +14,7 @@ export interface Setting {
   readonly byDefault: string | null;
 }
 
-/** What the nodes of one release say about themselves. */
+/** The facts that the command reads from the running nodes of one release. */
 export interface RunningRelease {
   readonly release: string;
   readonly fe: readonly Setting[];

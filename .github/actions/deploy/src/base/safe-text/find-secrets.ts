@@ -24,7 +24,7 @@ const wordBefore = (word: string, next: string): RegExp =>
 const BY_AND_QUOTE = String.raw`(?:BY|AS)${SPACES}(?:PASSWORD${SPACES})?\\{0,7}["']`;
 const BY = /BY|AS/iy;
 
-/** What follows `IDENT` in `IDENTIFIED [WITH plugin] BY`. An FE logs a statement with a typo as it was sent. */
+/** Matches the rest of `IDENTIFIED [WITH plugin] BY` after `IDENT`. It allows a typo, because an FE logs those too. */
 const IDENTIFIED_BY: readonly (readonly RegExp[])[] = [
   [wordBefore(String.raw`\w{0,9}`, BY_AND_QUOTE), BY],
   [wordBefore(String.raw`\w{0,9}`, 'WITH'), /WITH/iy, wordBefore(String.raw`\S{0,80}`, BY_AND_QUOTE), BY],

@@ -22,6 +22,7 @@ import {
   type ReachedMachine,
   type RunRequest,
   requestIncludesService,
+  runsDeclaredContainer,
   selectedMachines,
   staleFiles,
 } from '../world/cluster-view.ts';
@@ -136,8 +137,7 @@ const missingData: Guard = view => {
 /** Refuses a new container to a node whose machine lacks a file that it mounts. Other nodes there do not need that file. */
 const missingFiles: Guard = ({ frontends, backends }, chosen) =>
   [...frontends, ...backends].flatMap(node => {
-    const keepsContainer = isContainerRunning(node) && isContainerUpToDate(node);
-    if (!node.isSelectedForRun || keepsContainer || node.machine?.missing_files === undefined) return [];
+    if (!node.isSelectedForRun || runsDeclaredContainer(node) || node.machine?.missing_files === undefined) return [];
     if (chosen.every(({ host }) => host !== node.host)) return [];
 
     return missingMountsOf({ ...node, container: null })

@@ -360,6 +360,10 @@ export const isSelectedAndReachable = (node: ClusterNode): boolean => node.isSel
 export const isContainerUpToDate = (node: ClusterNode): boolean =>
   node.container?.digest === node.service.digest && whyAdoptedContainerMustGo(node) === null;
 
+/** Whether the node's container is up to date and runs, so that the node needs no new one. */
+export const runsDeclaredContainer = (node: ClusterNode): boolean =>
+  isContainerUpToDate(node) && isContainerRunning(node);
+
 /** Says why only a new container helps an adopted node; null for any other node. */
 export function whyAdoptedContainerMustGo(node: ClusterNode): string | null {
   const { container } = node;

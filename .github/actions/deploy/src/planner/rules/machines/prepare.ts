@@ -7,13 +7,12 @@ import {
   type ClusterView,
   type FeNode,
   frontendRoleDiffers,
-  isContainerUpToDate,
   isFrontend,
   isSelectedAndReachable,
+  runsDeclaredContainer,
   staleFiles,
 } from '../../world/cluster-view.ts';
 import { handMadeContainerOf } from '../../world/machines/observed-machine.ts';
-import { isContainerRunning } from '../../world/nodes/node-state.ts';
 import type { Operation } from '../../world/operation.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { type AskRelease, questionsBeforeImageChange } from '../releases/ask-images.ts';
@@ -75,7 +74,7 @@ function prepareStep(
 /** Whether this run may start or restart the node with its declared container definition. */
 function mayStartWithNewDefinition(view: ClusterView, node: FeNode | BeNode): boolean {
   if (isFrontend(node) && frontendRoleDiffers(node)) return true;
-  if (isContainerUpToDate(node) && isContainerRunning(node)) return false;
+  if (runsDeclaredContainer(node)) return false;
 
   // A node that is no member serves no client, so no outage holds it back.
   return node.row === null || !keepsOldContainerDefinition(view, node);

@@ -7,6 +7,7 @@ import {
   isContainerUpToDate,
   isSelectedAndReachable,
   peerFrontendsFor,
+  runsDeclaredContainer,
 } from '../../world/cluster-view.ts';
 import { needsDataCopyBeforeRestart } from '../../world/disks/data-moves.ts';
 import { hasMetadataOfDroppedFe } from '../../world/disks/node-data.ts';
@@ -15,7 +16,6 @@ import { adviceForOtherFrontends } from '../../world/nodes/node-advice.ts';
 import {
   awaitsFirstHeartbeat,
   hasFinishedJoin,
-  isContainerRunning,
   isDown,
   isFrontendWithoutMetadata,
   isRunningOrRestarting,
@@ -97,7 +97,7 @@ function wasDropped(node: FeNode): boolean {
  */
 export function registerFrontendsRule(view: ClusterView): PlannerDecision | null {
   const unregistered = view.frontends.filter(
-    node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node) && isContainerUpToDate(node),
+    node => isSelectedAndReachable(node) && node.row === null && runsDeclaredContainer(node),
   );
 
   const admitted = allowedToJoinNow(view, unregistered);

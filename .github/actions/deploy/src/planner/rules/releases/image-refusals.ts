@@ -13,8 +13,13 @@ import { isTaggedByStarRocks, releaseClaimedByTag } from '#compiler/releases/ima
 import { compareReleases, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { type ClusterNode, type ClusterView, isContainerUpToDate, observedReleases } from '../../world/cluster-view.ts';
-import { isContainerRunning, isServing } from '../../world/nodes/node-state.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  observedReleases,
+  runsDeclaredContainer,
+} from '../../world/cluster-view.ts';
+import { isServing } from '../../world/nodes/node-state.ts';
 import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import { releaseAnsweredBy, releaseInImage } from '../../world/releases/image-releases.ts';
@@ -44,7 +49,7 @@ export function imageProblems(view: ClusterView): Refusal[] {
     const deployed = disagreementOfContainer(view, node);
     if (deployed !== null) return mayStayAhead(view, deployed) ? [] : deployed;
 
-    return keepsContainer(node) || !node.isSelectedForRun ? [] : (disagreementOfNewImage(view, node) ?? []);
+    return runsDeclaredContainer(node) || !node.isSelectedForRun ? [] : (disagreementOfNewImage(view, node) ?? []);
   });
 
   const problems = disagreements.length > 0 ? problemsOf(view, disagreements) : unknownReleaseProblems(view);
@@ -68,10 +73,10 @@ function leavesUnknownRelease(node: ClusterNode): boolean {
   if (container === null || isUnasked(node, container) || releaseAt(node) !== null) return false;
 
   const newImageId = declaredImageOf(node).image_id;
-  return node.isSelectedForRun && !keepsContainer(node) && newImageId !== null && newImageId !== container.image_id;
+  return (
+    node.isSelectedForRun && !runsDeclaredContainer(node) && newImageId !== null && newImageId !== container.image_id
+  );
 }
-
-const keepsContainer = (node: ClusterNode): boolean => isContainerUpToDate(node) && isContainerRunning(node);
 
 function disagreementOfContainer(view: ClusterView, node: ClusterNode): Disagreement | null {
   const { container, machine } = node;

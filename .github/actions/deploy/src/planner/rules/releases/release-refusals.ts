@@ -30,6 +30,7 @@ import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
 import {
+  adviceToFinishUpgrade,
   newestReleaseEverRun,
   obstacleToLoading,
   setRelease,
@@ -228,8 +229,7 @@ function newerMetadataObstacles(view: ClusterView): PathObstacle[] {
   if (unloadable === null) return [];
 
   const { writer, why, obstacle } = unloadable;
-  const goOn = way`To go on with the upgrade, ${setRelease(writer)}, and ${DEPLOY}.`;
-  return [{ fromRelease: writer, why, advice: anyOf(goOn, obstacle.advice) }];
+  return [{ fromRelease: writer, why, advice: anyOf(adviceToFinishUpgrade(writer), obstacle.advice) }];
 }
 
 /** Returns an obstacle to the rollback of these FEs that comes from a release which the cluster ran before. */

@@ -16,6 +16,9 @@ import { letsFollowersWriteImages } from './upgrade-overrides.ts';
 export const setRelease = (release: string): RemedyPhrase =>
   worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
 
+export const adviceToFinishUpgrade = (writer: string): Advice =>
+  way`To go on with the upgrade, ${setRelease(writer)}, and ${DEPLOY}.`;
+
 const releasesOf = (nodes: readonly ClusterNode[]): string[] => nodes.flatMap(node => releaseAt(node) ?? []);
 
 const newestOf = (releases: readonly string[]): string | null => releases.toSorted(compareReleases).at(-1) ?? null;
@@ -107,7 +110,7 @@ export function findStrandedFrontend(view: ClusterView, node: FeNode): StrandedF
   const isDeclaredReleaseFit = whyReleaseCannotLoadMetadata(view, view.desired.version) === null;
   const goOn = isDeclaredReleaseFit
     ? way`${DEPLOY}: that gives it ${view.desired.version}.`
-    : way`To go on with the upgrade, ${setRelease(writer)}, and ${DEPLOY}.`;
+    : adviceToFinishUpgrade(writer);
 
   return {
     writer,
