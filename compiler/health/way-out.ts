@@ -11,7 +11,7 @@ export interface RemedyPlace {
 }
 
 export type AdvisedVerb =
-  | ('deploy' | 'status' | 'drift' | 'doctor' | 'trust' | 'restore')
+  | ('deploy' | 'status' | 'drift' | 'doctor' | 'trust' | 'backup' | 'restore')
   | ('start' | 'stop' | 'restart' | 'reboot' | 'rejoin' | 'register' | 'drop' | 'adopt' | 'recover')
   | ('diagnose' | 'logs');
 

@@ -11,11 +11,9 @@ const RECOVERY = "only `recover` sends or advises it, and it is taken from StarR
 const UNRECORDED: Readonly<Record<string, string>> = {
   'ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME …': OBJECT_STORAGE,
   'ALTER STORAGE VOLUME … COMMENT = …, SET (…)': OBJECT_STORAGE,
-  'ALTER STORAGE VOLUME … SET (…)': OBJECT_STORAGE,
   'ALTER PIPE … RETRY ALL': 'no real cluster has had a pipe',
   'ALTER TABLE … AUTO_INCREMENT = …': RECOVERY,
   'SELECT COALESCE(MAX(…), 0) AS highest FROM …': RECOVERY,
-  'CREATE STORAGE VOLUME IF NOT EXISTS … …': OBJECT_STORAGE,
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
   'SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs': OBJECT_STORAGE,
   'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,

@@ -125,8 +125,11 @@ describe('a cluster on object storage', () => {
         ({ deployDir }) =>
           readFileSync(`${deployDir}/log/fe/fe.audit.log`, 'utf8').match(/ALTER STORAGE VOLUME .backup/g) ?? [],
       );
-    expect((await cluster.run('backup')).dangers).toContainEqual(expect.stringContaining('are outdated'));
-    expect(changes()).toHaveLength(1);
+    expect(await cluster.run('backup')).toMatchObject({
+      outcome: 'differs',
+      dangers: expect.arrayContaining([expect.stringMatching(/are outdated.*backup.*--revert-secrets/)]),
+    });
+    expect(changes()).toEqual([]);
   });
 
   it('goes back to the replaced key on purpose, and says that the snapshots lack it', async () => {

@@ -68,7 +68,7 @@ inputs:
     required: false
     default: ""
   what:
-    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups. `recover`: `accept-loss`, or empty. `deploy`, `restart`, `start`: `revert-secrets`, or empty"
+    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups. `recover`: `accept-loss`, or empty. `deploy`, `restart`, `start`, `backup`: `revert-secrets`, or empty"
     required: false
     default: ""
   from:

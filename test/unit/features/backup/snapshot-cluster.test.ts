@@ -82,7 +82,7 @@ it.each([
     expect(failed).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_BACKUP' }] });
     expect(failed.problems[0]?.message).toContain('has failed: UnknownHostException: backups.minio.');
     // Corrected keys reach StarRocks although the run fails.
-    expect(fe.statements).toContainEqual(expect.stringMatching(/^ALTER STORAGE VOLUME/));
+    expect(fe.statements).toContainEqual(expect.stringMatching(/^(CREATE|ALTER) STORAGE VOLUME/));
     expect(await manifests()).toHaveLength(made.length);
     play.snapshotJobs.push(job(13, 'FINISHED'), job(14, 'ERROR', interrupted));
     expect((await backUp()).problems).toEqual([]);

@@ -1,7 +1,9 @@
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
+import { classifySqlError, SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
 import { type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';
 import type { Table } from '../../../stand-in/fe/rows.ts';
+import { SqlError } from '../../../stand-in/fe/sql-error.ts';
 import { parseStatement } from '../../../stand-in/fe/statement.ts';
 import { clusterSnapshotRows, volumeNames, volumeRows } from '../../../stand-in/fe/storage-volumes.ts';
 
@@ -14,7 +16,11 @@ export class Volumes implements SqlConnection {
     if (statement.kind === 'showVolumes') return rowsOf(volumeNames(this.#state, '%'));
     if (statement.kind === 'describeVolume') return rowsOf(volumeRows(this.#state, statement.volume));
     if (statement.kind === 'clusterSnapshots') return rowsOf(clusterSnapshotRows(this.#state));
-    this.#state = alter(this.#state, statement, [], { user: 'root', leader: '10.0.0.1' });
+    try {
+      this.#state = alter(this.#state, statement, [], { user: 'root', leader: '10.0.0.1' });
+    } catch (error) {
+      throw error instanceof SqlError ? new SqlFailure(classifySqlError(error.message), error.message) : error;
+    }
     return [];
   }
 

@@ -220,7 +220,7 @@ const DESCRIPTIONS = {
     kind: 'change',
     intent: 'converge',
     usesBucket: true,
-    inputs: ['databases'],
+    inputs: ['databases', 'revert-secrets'],
     summary: 'copy all data into the bucket that cluster.yaml names, with users, grants and views',
     manualPage: 'backup.md',
   },

@@ -1,15 +1,12 @@
-import {
-  adviceForOutdatedSecrets,
-  bucketKeyVariables,
-  describeOutdatedSecrets,
-} from '../../planner/world/settings/outdated-secrets.ts';
-import { readStorageVolume } from '../../remote/starrocks/object-storage/storage-volume.ts';
+import { adviceForOutdatedSecrets, describeOutdatedSecrets } from '../../planner/world/settings/outdated-secrets.ts';
+import type { VolumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
 import { type Backup, backupName, utcMinuteText } from './decide/manifest.ts';
 import { finalizeBackup } from './new-backup.ts';
 import {
   assertClusterSnapshotsWork,
+  compareSnapshotKeys,
   enableClusterSnapshots,
   newestClusterSnapshot,
 } from './starrocks/cluster-snapshots.ts';
@@ -21,16 +18,18 @@ import {
  */
 export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConclusion> {
   const { access, options, notes } = run;
-  const { sql, settings } = access;
+  const { sql, bucket } = access;
+  const settings = { ...access.settings, revertsSecrets: options.request.revertsSecrets === true };
 
   let newest = await newestClusterSnapshot(sql, settings);
   run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
   const earlierBackups = await run.backups();
-  if (options.dryRun) return { headline: `StarRocks would keep a snapshot of the cluster in ${settings.location}` };
+  const snapshot = `a snapshot of the cluster in ${settings.location}${await reportKeys(run, settings)}`;
+  if (options.dryRun) return { headline: `StarRocks would keep ${snapshot}` };
 
   await access.tryBucket();
   await run.step([{ item: 'backup', name: 'the snapshot of the cluster' }], async () => {
-    await access.underLock(() => enableWithCurrentKeys(run));
+    await access.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
 
     newest = await newestClusterSnapshot(sql, settings);
     if (newest !== null) {
@@ -53,7 +52,7 @@ export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConcl
   await publishBackupMetrics(run);
 
   const verb = newest === null ? 'has yet to make' : 'keeps';
-  return { headline: `StarRocks ${verb} a snapshot of the cluster in ${settings.location}` };
+  return { headline: `StarRocks ${verb} ${snapshot}` };
 }
 
 /** Deletes the records of older cluster snapshots, because StarRocks keeps only the newest snapshot. */
@@ -73,18 +72,14 @@ async function deleteOlderSnapshotRecords(
 const SNAPSHOT_LIMITS_NOTE =
   'A cluster snapshot saves a lost cluster, and no single table. It holds the metadata: the data stays where it is, so protect that bucket too.';
 
-/** If tables and snapshots share their keys, a scheduled backup must not put back those that a deploy has replaced. */
-async function enableWithCurrentKeys({
-  access: { sql, settings, bucket },
-  options,
-  notes,
-}: BackupOrRestoreRun): Promise<void> {
-  const volume = await readStorageVolume(sql, settings);
-  const isOutdated = volume?.keys_of_run === 'outdated';
-  await enableClusterSnapshots(sql, { ...settings, isOutdated }, bucket.isByPath);
+/** Reports what the run does with its keys. @returns the last clause of the headline */
+async function reportKeys(run: BackupOrRestoreRun, settings: VolumeSettings): Promise<string> {
+  const keys = await compareSnapshotKeys(run.access.sql, settings);
+  const variables = [...new Set(Object.values(settings.variables ?? {}))];
 
-  if (isOutdated) {
-    const keyVariables = bucketKeyVariables(options.desired.cluster);
-    notes.push(`${describeOutdatedSecrets(keyVariables)} ${adviceForOutdatedSecrets('deploy').hint}`);
+  if (keys === 'outdated') {
+    const message = `${describeOutdatedSecrets(variables)} ${adviceForOutdatedSecrets('backup').hint}`;
+    run.addResults([{ item: 'backup', name: 'the keys of the snapshots', kind: 'differs', message }]);
   }
+  return keys === 'new' ? `, with new bucket keys (${variables.join(', ')})` : '';
 }

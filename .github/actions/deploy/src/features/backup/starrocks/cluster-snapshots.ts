@@ -1,7 +1,11 @@
 import { DeployError } from '../../../base/error.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import { type VolumeSettings, volumeLocation } from '../../../remote/starrocks/object-storage/storage-volume.ts';
-import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import {
+  readNamedVolume,
+  readStorageVolume,
+  type VolumeSettings,
+  writeStorageVolume,
+} from '../../../remote/starrocks/object-storage/storage-volume.ts';
 import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 import { repositoryProperties, sameFolder } from './backup-repository.ts';
 import type { BackupSql } from './backup-sql.ts';
@@ -12,24 +16,36 @@ type Sql = Pick<BackupSql, 'query'>;
 const VOLUME = 'backup_volume';
 
 /**
+ * How the keys of a run relate to those of the snapshots. `new`: they replace those. `outdated`: a run has replaced
+ * them, so the snapshots keep their own. `same`: nothing is known to change.
+ */
+export type SnapshotKeys = 'same' | 'new' | 'outdated';
+
+export async function compareSnapshotKeys(sql: Sql, settings: VolumeSettings): Promise<SnapshotKeys> {
+  // Tables and snapshots may share their keys. Those that a deploy has replaced are then outdated for both.
+  const ofTables = await readStorageVolume(sql, settings);
+  if (ofTables?.keys_of_run === 'outdated') return 'outdated';
+
+  // 0.10.0 and earlier wrote no comment, so nobody knows which keys such a volume has.
+  const volume = await readNamedVolume(sql, VOLUME, settings);
+  return (volume?.comment && volume.keys_of_run) || 'same';
+}
+
+/**
  * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an
  * hour.
  * @throws DeployError as `newestClusterSnapshot` does; SqlFailure, with the bucket's keys removed from its message
  */
-export async function enableClusterSnapshots(
-  sql: Sql,
-  settings: VolumeSettings & { readonly isOutdated?: boolean },
-  isByPath: boolean,
-): Promise<void> {
+export async function enableClusterSnapshots(sql: Sql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
   // Refuse first: the endpoint and keys of a new bucket would stop the snapshots that go to the old one.
   await newestClusterSnapshot(sql, settings);
 
-  const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
-  const volume = `TYPE = S3 LOCATIONS = (${sqlLiteral(settings.location)}) PROPERTIES (${properties})`;
+  const existing = await readNamedVolume(sql, VOLUME, settings);
+  const keepsItsKeys = existing !== null && (await compareSnapshotKeys(sql, settings)) === 'outdated';
+  if (!keepsItsKeys)
+    await writeStorageVolume(sql, { name: VOLUME, existing }, settings, repositoryProperties(settings, isByPath));
+
   try {
-    await sql.query(`CREATE STORAGE VOLUME IF NOT EXISTS ${sqlName(VOLUME)} ${volume}`);
-    // Update the properties too, because the storage volume may have existed already, with outdated access keys.
-    if (settings.isOutdated !== true) await sql.query(`ALTER STORAGE VOLUME ${sqlName(VOLUME)} SET (${properties})`);
     await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${sqlName(VOLUME)}`);
   } catch (error) {
     // Automated snapshots are on already (ClusterSnapshotAnalyzer.java), which is fine. Switching them off and on again
@@ -45,9 +61,10 @@ export async function enableClusterSnapshots(
  */
 export async function newestClusterSnapshot(
   sql: Sql,
-  { location }: VolumeSettings,
+  settings: VolumeSettings,
 ): Promise<{ readonly createdAt: Date; readonly path: string } | null> {
-  const usedLocation = await volumeLocation(sql, VOLUME);
+  const { location } = settings;
+  const usedLocation = (await readNamedVolume(sql, VOLUME, settings))?.location ?? null;
   if (usedLocation !== null && !sameFolder(usedLocation, location)) throw elsewhereError(usedLocation, location);
 
   const rows = await sql.query(

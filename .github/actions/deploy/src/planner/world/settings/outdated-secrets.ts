@@ -18,7 +18,7 @@ export const describeOutdatedSecrets = (variables: readonly string[]): string =>
     : `${joinWithAnd(variables)} are outdated: they hold replaced secrets, so the cluster keeps its newer ones.`;
 
 /** @param verb the command that gives the cluster this kind of secret */
-export const adviceForOutdatedSecrets = (verb: 'deploy' | 'restart' | 'start'): Advice =>
+export const adviceForOutdatedSecrets = (verb: 'deploy' | 'restart' | 'start' | 'backup'): Advice =>
   anyOf(
     way`${byHand('other', 'Update your shell or the GitHub secret')} before you ${RUN_AGAIN}.`,
     way`To go back on purpose, run ${command(verb, {}, { 'revert-secrets': '' })}.`,

@@ -69,35 +69,46 @@ export async function readStorageVolume(
 const volumeNames = async (sql: Pick<SqlConnection, 'query'>): Promise<string[]> =>
   (await sql.query('SHOW STORAGE VOLUMES')).flatMap(row => Object.values(row).slice(0, 1));
 
-/** Returns the location of the storage volume with this name; null if there is none. */
-export async function volumeLocation(sql: Pick<SqlConnection, 'query'>, name: string): Promise<string | null> {
-  if (!(await volumeNames(sql)).includes(name)) return null;
+/** Returns the storage volume with this name, compared with `settings`; null if there is none. */
+export async function readNamedVolume(
+  sql: Pick<SqlConnection, 'query'>,
+  name: string,
+  settings: VolumeSettings,
+): Promise<VolumeShown | null> {
+  return (await volumeNames(sql)).includes(name) ? describeVolume(sql, name, settings) : null;
+}
+
+async function describeVolume(
+  sql: Pick<SqlConnection, 'query'>,
+  name: string,
+  settings: VolumeSettings,
+): Promise<VolumeShown> {
   const [row = {}] = await sql.query(describeVolumeStatement(name));
-  return parseStorageVolume(row).location;
+  const { IsDefault: isDefault, Comment: comment = '' } = row;
+  const { location, properties: shownProperties } = parseStorageVolume(row);
+
+  const endpoint = volumeEndpointOf({ location, properties: shownProperties });
+  const compared = compareWithComment(comment, settings);
+  return {
+    ...compared,
+    ...(endpoint !== '' && { endpoint }),
+    comment,
+    name,
+    location,
+    is_default: isDefault === 'true',
+    is_up_to_date: compared.is_up_to_date && !ignoresKeys(shownProperties, settings),
+    shownProperties,
+  };
 }
 
 async function findVolume(sql: Pick<SqlConnection, 'query'>, settings: VolumeSettings): Promise<VolumeShown | null> {
   const volumes: VolumeShown[] = [];
   for (const name of await volumeNames(sql)) {
-    const [row = {}] = await sql.query(describeVolumeStatement(name));
-    const { IsDefault: isDefault, Comment: comment = '' } = row;
-    const { location, properties: shown } = parseStorageVolume(row);
-    const endpoint = volumeEndpointOf({ location, properties: shown });
-    const compared = compareWithComment(comment, settings);
-    const current = compared.is_up_to_date && !ignoresKeys(shown, settings);
-    const volume = {
-      ...compared,
-      ...(endpoint !== '' && { endpoint }),
-      comment,
-      name,
-      location,
-      is_default: isDefault === 'true',
-      is_up_to_date: current,
-      shownProperties: shown,
-    };
+    const volume = await describeVolume(sql, name, settings);
     if (volume.is_default) return volume;
     volumes.push(volume);
   }
+
   return (
     volumes.find(({ name }) => name === VOLUME_NAME) ??
     volumes.find(({ location }) => location === settings.location) ??
@@ -145,34 +156,53 @@ const ignoresKeys = (shown: VolumeShown['shownProperties'], { properties, secret
   !Object.entries(properties).some(([key, value]) => key.startsWith('aws.s3.use_') && value !== 'false');
 
 /**
- * Creates the volume, or gives it other properties, and makes it the default.
- * @throws SqlFailure without the secrets, which StarRocks may quote in an error
+ * Creates the volume of the tables, or gives it other properties, and makes it the default.
+ * @throws SqlFailure without the secrets
  */
 export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
-  const { location, properties, secrets } = settings;
-  const there = await findVolume(sql, settings);
-  const comment = sqlLiteral(commentAfterChange(there?.comment ?? '', settings));
-  const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
-  const name = sqlName(there?.name ?? VOLUME_NAME);
-  const off = { ...clearedProperties(there?.shownProperties ?? {}), ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF) };
+  const { properties, secrets, isByPath } = settings;
+  const existing = await findVolume(sql, settings);
+  const name = existing?.name ?? VOLUME_NAME;
+
   // From 4.1.2 on, the FE writes a test file at these statements, and by default asks BUCKET.HOST for it.
-  const addressed = resolveS3Endpoint(settings.isByPath ? withPathStyle(properties) : properties, 'shared_data');
-  const all = { enabled: 'true', ...off, ...addressed, ...secrets };
+  const addressed = resolveS3Endpoint(isByPath ? withPathStyle(properties) : properties, 'shared_data');
+  if (existing?.is_up_to_date !== true)
+    await writeStorageVolume(sql, { name, existing }, settings, { ...addressed, ...secrets });
+  if (existing?.is_default !== true) await sql.query(`SET ${sqlName(name)} AS DEFAULT STORAGE VOLUME`);
+}
+
+/**
+ * Creates or changes a storage volume, and records its keys in its comment. Every volume is written here. It gets all
+ * values of the run, or keeps all of its own if an earlier run has replaced these keys.
+ * @param properties as StarRocks gets them, with the keys
+ * @throws SqlFailure without the secrets, which StarRocks may quote in an error
+ */
+export async function writeStorageVolume(
+  sql: Pick<SqlConnection, 'query'>,
+  { name, existing }: { readonly name: string; readonly existing: VolumeShown | null },
+  settings: VolumeSettings,
+  properties: Readonly<Record<string, string>>,
+): Promise<void> {
+  if (existing?.keys_of_run === 'outdated') return;
+
+  const { location, secrets } = settings;
+  const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
+  const comment = sqlLiteral(commentAfterChange(existing?.comment ?? '', settings));
+  const all = {
+    enabled: 'true',
+    ...clearedProperties(existing?.shownProperties ?? {}),
+    ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF),
+    ...properties,
+  };
   const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
-  const statements = [
-    ...(there === null
-      ? [
-          `CREATE STORAGE VOLUME ${name} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`,
-        ]
-      : there.is_up_to_date || there.keys_of_run === 'outdated'
-        ? []
-        : [`ALTER STORAGE VOLUME ${name} COMMENT = ${comment}, SET (${propertyList(changeable)})`]),
-    ...(there?.is_default ? [] : [`SET ${name} AS DEFAULT STORAGE VOLUME`]),
-  ];
+
+  const statement =
+    existing === null
+      ? `CREATE STORAGE VOLUME ${sqlName(name)} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`
+      : `ALTER STORAGE VOLUME ${sqlName(name)} COMMENT = ${comment}, SET (${propertyList(changeable)})`;
   try {
-    for (const statement of statements) await sql.query(statement);
+    await sql.query(statement);
   } catch (error) {
-    if (!(error instanceof SqlFailure)) throw error;
-    throw error.without(Object.values(secrets ?? {}));
+    throw error instanceof SqlFailure ? error.without(Object.values(secrets ?? {})) : error;
   }
 }
