@@ -82,6 +82,7 @@ export class InterruptionMeter {
   #leader: { readonly host: string; readonly lastSeenAtMs: number };
   #leaderChanges: readonly LeaderChange[] = [];
   #probeCount = 0;
+  #isPaused = false;
   #connectionStats: ConnectionStats | null = null;
   readonly #gapTrackers: Readonly<Record<ProbeKind, GapTracker>>;
   readonly #statementCounts = new Map<ProbeStatementKind, StatementCount>();
@@ -109,9 +110,24 @@ export class InterruptionMeter {
     for (const { gaps } of this.#statementCounts.values()) gaps.leaveOut(rest);
   }
 
+  /** Records that the probes have been answered and rest. The time until `resume` is no gap. */
+  pause(now: number): void {
+    this.tick(now);
+    this.#isPaused = true;
+    for (const silence of Object.values(this.#gapTrackers)) silence.rest(now);
+  }
+
+  /** Records that the probes await an answer again. */
+  resume(now: number): void {
+    if (!this.#isPaused) return;
+    this.tick(now);
+    this.#isPaused = false;
+    for (const silence of Object.values(this.#gapTrackers)) silence.resume(now);
+  }
+
   answered(kind: ProbeKind, fe: string, now: number): void {
     this.tick(now);
-    this.#gapTrackers[kind].end(now);
+    if (!this.#isPaused) this.#gapTrackers[kind].end(now);
     if (kind === 'write') return;
     this.#probeCount += 1;
     if (!this.#stoppingFes.has(fe)) this.#fesExpectedToAnswer.add(fe);
@@ -119,7 +135,7 @@ export class InterruptionMeter {
 
   failed(kind: ProbeKind, fe: string, { beginMs, endMs }: Span): void {
     this.tick(endMs);
-    this.#gapTrackers[kind].confirm();
+    if (!this.#isPaused) this.#gapTrackers[kind].confirm();
     // Do not blame an FE for a failed write: without a leader, writes fail on every FE, which counts as a gap instead.
     if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#lastBusyAtMs >= beginMs) return;
     this.#probeCount += 1;
