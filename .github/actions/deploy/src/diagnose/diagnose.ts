@@ -396,6 +396,15 @@ const UNREACHED: readonly UnreachedCause[] = [
     advice: anyOf(way`Set ${USE_SUDO} in cluster.yaml,`, manualWay('or let that user read them.', 'reconnect')),
   },
   {
+    sign: 'E_DOCKER',
+    code: 'D_DOCKER',
+    cause: 'Docker is stopped or too slow. The nodes may run all the same.',
+    advice: anyOf(
+      way`Run ${command('doctor')}.`,
+      way`If the machine is only busy, raise ${yamlKey('timeouts.query')}.`,
+    ),
+  },
+  {
     sign: 'E_CONNECTION_LOST',
     code: 'D_UNREACHABLE',
     cause: 'The machine had answered, and then its connection ended.',
