@@ -23,9 +23,11 @@ import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE, DOCKER_IS_RECENT } from '../pl
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
+import { runThatStopped, type UnfinishedRun } from '../planner/verify/unfinished-runs.ts';
 import { findMisplacedData } from '../planner/world/disks/misplaced-data.ts';
 import { isKeptFromStarting, missingDataDiskOf, missingMountsOf } from '../planner/world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../planner/world/disks/older-copies.ts';
+import { containerStatePhrase } from '../planner/world/machines/observed-machine.ts';
 import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/nodes/node-advice.ts';
 import {
   emptiedStorageFolders,
@@ -157,6 +159,8 @@ const refusedJvmOptions = symptomOnlyForNodeKind('fe', refusedJvmOptionSymptom);
 
 /** No key of cluster.yaml reaches the conf file of an adopted container. */
 const isAdopted = ({ node }: NodeEvidence): boolean => node.container?.is_adopted === true;
+
+const stoppingRun = ({ view, node }: NodeEvidence): UnfinishedRun | null => runThatStopped(view, node.key);
 
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
@@ -744,13 +748,26 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_STOPPED',
-    symptom: evidence => (isKeptFromStarting(evidence.node) ? null : containerStoppedSymptom(evidence)),
+    symptom: evidence =>
+      isKeptFromStarting(evidence.node) || stoppingRun(evidence) === null
+        ? null
+        : (containerStoppedSymptom(evidence) ?? `its container ${containerStatePhrase(evidence.node.container)}`),
+    cause: 'An unfinished run has stopped it, and has not started it again.',
+    advice: evidence => stoppingRun(evidence) ?? way`${DEPLOY}.`,
+  },
+  {
+    code: 'D_STOPPED',
+    symptom: evidence =>
+      isKeptFromStarting(evidence.node) || stoppingRun(evidence) !== null ? null : containerStoppedSymptom(evidence),
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
     advice: anyOf(way`Run ${command('start')},`, way`or ${DEPLOY}.`),
   },
   {
     code: 'D_NOT_DEPLOYED',
-    symptom: ({ node }) => (node.machine !== null && node.container === null ? 'there is no container' : null),
+    symptom: evidence => {
+      const { machine, container } = evidence.node;
+      return machine !== null && container === null && stoppingRun(evidence) === null ? 'there is no container' : null;
+    },
     cause: 'It was never deployed to this machine, or its container was removed.',
     advice: way`${DEPLOY}.`,
   },

@@ -1,6 +1,7 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FolderDisk } from '#compiler/health/health-check.ts';
 import type { BeData, DataFolderCopy, FeData, MisplacedFolder } from '../disks/node-data.ts';
+import type { OpenRuns } from '../runs/open-runs.ts';
 
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
 type Docker =
@@ -38,6 +39,11 @@ export interface ObservedMachine {
   /** Containers with this cluster's label, in any state. */
   readonly containers: readonly Container[];
   /**
+   * Set if Docker has not listed its containers. No `World` has such a machine while a node may run there: it counts as
+   * unknown. Only commands that examine the machine itself see this.
+   */
+  readonly unlisted_containers?: 'no-answer' | 'error';
+  /**
    * By service, the containers that Docker has restarted in the last day, other than right after a boot. `kernel_line`
    * says that the kernel killed the process. Absent if there are none, and in the observations of a session.
    */
@@ -60,6 +66,8 @@ export interface ObservedMachine {
   readonly unmounted_scratch_folders?: readonly string[];
   /** The paths of `fe_files` and `be_files` that do not exist; absent if all do. */
   readonly missing_files?: readonly string[];
+  /** The first of those paths whose mount did not answer in time. No later one was asked. */
+  readonly unanswered_file?: string;
   /** Absent if there are none. */
   readonly misplaced_folders?: readonly MisplacedFolder[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */
@@ -84,6 +92,8 @@ export interface ObservedMachine {
   readonly versions_by_image_id?: Readonly<Record<string, string>>;
   /** The run that holds the lock now. */
   readonly lock: LockOwner | null;
+  /** This machine's copy of the list of runs that have not finished; absent if it has none. */
+  readonly open_runs?: OpenRuns;
   /**
    * Progress of a planned reboot: `due` before it, `back` once the machine has a new boot id, and `done` once its nodes
    * work again. Absent if no run reboots the machine, or if it came back more than a day ago.
@@ -106,6 +116,8 @@ export interface KeepalivedState {
 
 /** The content of `<deploy_dir>/state/deployed.json`, which every activation and refresh writes. */
 export interface DeployMarker {
+  /** Absent if 0.10.0 or earlier has deployed it, which keeps no list of open runs. */
+  readonly format?: 2;
   readonly cluster: string;
   readonly repository: string;
   readonly commit: string;

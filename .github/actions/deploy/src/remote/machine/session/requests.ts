@@ -325,6 +325,7 @@ const copyOf = (host: CompiledHost, service: ServiceName): string =>
 export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequestContext): string {
   const { commit, run } = lockOwner;
   return JSON.stringify({
+    format: 2,
     cluster: cluster.cluster,
     repository,
     commit,

@@ -1,24 +1,41 @@
-import { RESTART_ACTIONS, type Step, type StepAction } from '../planner/world/step.ts';
-import { nodeKey } from '../planner/world/world.ts';
+import { RESTART_ACTIONS, type Step, type StepAction } from '../step.ts';
+import { nodeKey } from '../world.ts';
 
 type CountedStep = Pick<Step, 'action' | 'host' | 'service'>;
 
 const NODE_ACTIONS: ReadonlySet<StepAction> = new Set([...RESTART_ACTIONS, 'replace']);
 
+/** The nodes or machines that a rollout has begun last, counted from 1. Before the first, both numbers are 0. */
+export interface RolloutPosition {
+  readonly noun: 'node' | 'machine';
+  readonly first: number;
+  readonly last: number;
+  readonly total: number;
+}
+
+/** Returns `node 3 of 8` or `nodes 3–5 of 8`. */
+export const positionText = ({ noun, first, last, total }: RolloutPosition): string =>
+  `${first === last ? `${noun} ${last}` : `${noun}s ${first}–${last}`} of ${total}`;
+
 /** Counts how far a rollout has come: by the nodes that it restarts, or by the machines that it reboots. */
 export class RolloutCounter {
-  readonly #noun: 'node' | 'machine';
+  readonly #noun: RolloutPosition['noun'];
   readonly #all: Set<string>;
   readonly #begun = new Set<string>();
+  #firstOfWave = 0;
 
   constructor(planned: readonly CountedStep[]) {
     this.#noun = planned.some(({ action }) => action === 'reboot') ? 'machine' : 'node';
     this.#all = new Set(this.#targetsOf(planned));
   }
 
+  get position(): RolloutPosition {
+    return { noun: this.#noun, first: this.#firstOfWave, last: this.#begun.size, total: this.#all.size };
+  }
+
   /**
    * Counts the steps of a wave that begins.
-   * @returns `node 3 of 8` or `nodes 3–5 of 8`; null if the position stays, or if the rollout has only one node
+   * @returns the position as text; null if it stays, or if the rollout has only one node
    */
   begin(steps: readonly CountedStep[]): string | null {
     const first = this.#begun.size + 1;
@@ -27,11 +44,10 @@ export class RolloutCounter {
       // The run plans again before each wave, and may find more to do.
       this.#all.add(target);
     }
+    if (this.#begun.size < first) return null;
 
-    const last = this.#begun.size;
-    if (last < first || this.#all.size === 1) return null;
-    const position = first === last ? `${this.#noun} ${last}` : `${this.#noun}s ${first}–${last}`;
-    return `${position} of ${this.#all.size}`;
+    this.#firstOfWave = first;
+    return this.#all.size === 1 ? null : positionText(this.position);
   }
 
   #targetsOf(steps: readonly CountedStep[]): string[] {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { RolloutCounter } from '#deploy/planner/world/runs/rollout-counter.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
-import { RolloutCounter } from '#deploy/report/rollout-counter.ts';
 
 const onBe = (action: StepAction, host: string) => ({ action, host, service: 'starrocks-be' as const });
 

@@ -1,0 +1,106 @@
+/*
+ * A run is open from its first step until it, or a later run, has finished its work. Each run that changes something
+ * keeps the list of open runs on the machines that it has locked. These include a majority of the FE machines, so the
+ * next run finds the newest list, and a machine that was away cannot bring an old one back.
+ */
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { Verb } from '../../../base/verbs.ts';
+import { reachedMachines, type World } from '../world.ts';
+import type { RolloutPosition } from './rollout-counter.ts';
+
+/** The content of `<deploy_dir>/state/history/open-runs`. */
+export interface OpenRuns {
+  readonly format: 1;
+  readonly cluster: string;
+  /** Rises with each run that writes the list. */
+  readonly generation: number;
+  /** Rises with each write of one run. */
+  readonly revision: number;
+  /** Newest first. */
+  readonly runs: readonly OpenRun[];
+}
+
+/** Who has begun a run, and why. The fields mean the same as in its audit record. */
+export interface RunOrigin {
+  readonly mode: Verb;
+  readonly run: string;
+  readonly actor: string;
+  readonly commit: string;
+  /** ISO 8601. */
+  readonly started: string;
+  readonly repository?: string;
+  readonly plan_digest?: string;
+  readonly uncommitted?: boolean;
+  readonly authorization?: string;
+  readonly why?: string;
+  readonly subject?: string;
+  readonly headline?: string;
+}
+
+/** The part of the cluster for which a run was started. A missing field means all. */
+export interface RunScope {
+  readonly hosts?: readonly string[];
+  readonly service?: ServiceName;
+  /** Only for `recover`: the machines that are gone. */
+  readonly lost?: readonly string[];
+  /** Only for `reboot`: it runs a command first. The command may hold secrets, so it is not stored. */
+  readonly has_command?: true;
+}
+
+export interface OpenRun extends RunOrigin {
+  /** The time of its last write, in ISO 8601. */
+  readonly updated: string;
+  /** It has failed or was cancelled, and has not just been killed. So it has written an audit record. */
+  readonly has_ended?: true;
+  /** The `clusterJsonDigest` of its checkout. */
+  readonly cluster_json: string;
+  readonly scope: RunScope;
+  /** Absent unless it bootstraps the cluster or changes the release. */
+  readonly goal?: { readonly kind: 'bootstrap' | 'upgrade' | 'downgrade'; readonly release: string };
+  /** The machines that its plan changes. */
+  readonly planned_hosts: readonly string[];
+  /** The machines on which it has begun a step. */
+  readonly changed_hosts: readonly string[];
+  /** It has done more than upload files and pull images. */
+  readonly has_changed_cluster: boolean;
+  /** Absent if it restarts fewer than two nodes. */
+  readonly position?: RolloutPosition;
+  /** The titles of the steps that it has begun last. */
+  readonly last_steps: readonly string[];
+  /** The running nodes that it has begun to stop, by `address/service`: when their containers had started. */
+  readonly stopped_nodes: Readonly<Record<string, string>>;
+  /** The nodes that its plan brings into the cluster, as `address/service`. */
+  readonly joining_nodes: readonly string[];
+}
+
+/** Returns the newest list that a machine has; null if none has one. */
+export function newestOpenRuns(cluster: string, hosts: World['hosts']): OpenRuns | null {
+  const copies = [...reachedMachines(hosts).values()].flatMap(({ open_runs }) =>
+    open_runs?.cluster === cluster ? open_runs : [],
+  );
+  return copies.toSorted((a, b) => b.generation - a.generation || b.revision - a.revision)[0] ?? null;
+}
+
+/**
+ * Whether a version of this program that keeps no list has deployed after the run. It may have finished the work, so
+ * the run's position is no longer known.
+ */
+export const isOvertakenByOlderVersion = ({ updated }: OpenRun, hosts: World['hosts']): boolean =>
+  [...reachedMachines(hosts).values()].some(
+    ({ last_deploy: marker }) =>
+      marker !== null && marker.format === undefined && Date.parse(marker.time) > Date.parse(updated),
+  );
+
+/** These two verbs undo each other. */
+const OPPOSITES: Readonly<Partial<Record<Verb, Verb>>> = { start: 'stop', stop: 'start' };
+
+/** Whether the later run leaves nothing of the earlier one if it succeeds: it finishes that work, or reverts it. */
+export function takesOverFrom(later: Pick<OpenRun, 'mode' | 'scope'>, earlier: OpenRun): boolean {
+  const doesSuchWork = ['deploy', earlier.mode, OPPOSITES[earlier.mode]].includes(later.mode);
+  const { hosts, service } = later.scope;
+
+  const includesAll = (addresses: readonly string[] = []): boolean =>
+    addresses.length > 0 && addresses.every(address => hosts?.includes(address));
+  const coversHosts = hosts === undefined || includesAll(earlier.scope.hosts) || includesAll(earlier.planned_hosts);
+  return doesSuchWork && coversHosts && (service === undefined || service === earlier.scope.service);
+}
