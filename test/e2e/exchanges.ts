@@ -7,6 +7,9 @@ interface Exchange {
   answered: boolean;
 }
 
+/** No run waits for these requests, because a machine does not answer them. */
+const UNANSWERED = new Set(['ping', 'load', 'openRuns']);
+
 /** Records what runs ask of machines, at their SSH servers. SQL and health checks use other channels. */
 export class Exchanges {
   /** By address: the exchanges of each run, because a run connects to a machine once. */
@@ -37,7 +40,7 @@ export class Exchanges {
             arrived = session ? Buffer.concat([arrived, chunk]) : arrived;
             for (let frame = sessionFrame(arrived); frame !== null; frame = sessionFrame(arrived)) {
               arrived = arrived.subarray(frame.bytes.length);
-              if (frame.op !== 'ping' && frame.op !== 'load') ask(frame.name);
+              if (!UNANSWERED.has(frame.op)) ask(frame.name);
             }
             done(null, chunk);
           },

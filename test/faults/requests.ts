@@ -10,7 +10,8 @@ export interface Request {
 export type ReadRequest = (arrived: Buffer, address: string) => Request | null;
 
 const HEADER_BYTES = 2048;
-const HARMLESS = new Set(['ping', 'load', 'observe', 'logs', 'release']);
+/** A kill comes `after` a request when its answer arrives, and `openRuns` gets none. */
+const HARMLESS = new Set(['ping', 'load', 'observe', 'logs', 'openRuns', 'release']);
 
 interface Frame {
   readonly bytes: Buffer;

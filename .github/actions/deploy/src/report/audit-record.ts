@@ -1,5 +1,7 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import { progressText, type UnfinishedRun, workName } from '../planner/verify/unfinished-runs.ts';
+import type { OpenRun } from '../planner/world/runs/open-runs.ts';
 import { REQUESTED_REASON, RESTART_ACTIONS } from '../planner/world/step.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
 import type { RunProvenance } from '../remote/repository/provenance.ts';
@@ -8,8 +10,14 @@ import { interruptionText } from './interruption-text.ts';
 import { messageWithHostPrefix, postponedChangeNotes } from './note.ts';
 import type { AuditRecord, RunReport } from './run-report.ts';
 
+/** The record of a run whose end was not seen. `ended` is the time at which it began its last steps. */
+interface RecordWithoutEnd extends AuditRecord {
+  /** How far it has come, such as `stopped at node 3 of 6`. */
+  readonly progress?: string;
+}
+
 /** A record with the machines of its run. */
-export type StoredRecord = AuditRecord & { readonly hosts: readonly string[] };
+export type StoredRecord = RecordWithoutEnd & { readonly hosts: readonly string[] };
 
 /** Is the same for all copies of a run's record. */
 export const runKey = ({ started, run }: AuditRecord): string => `${started} ${run}`;
@@ -87,6 +95,29 @@ export const commandRecord = (
   after: { frontends: [], backends: [] },
 });
 
+/** Returns the record of a run that is still running, or was killed. It has only the last steps. */
+export function recordOfOpenRun(cluster: string, open: OpenRun, state: UnfinishedRun['state']): RecordWithoutEnd {
+  const { mode, started, updated, subject, authorization, changed_hosts } = open;
+  const steps = open.last_steps.map(title => ({ title, outcome: 'running', started: updated, ended: null }));
+  return {
+    ...commandRecord(
+      { cluster, mode, outcome: 'started', started, ended: updated, steps },
+      { repository: '', ...open },
+    ),
+    progress: progressText(open, state),
+    headline: open.headline ?? workName(open),
+    why: open.why ?? null,
+    plan_digest: open.plan_digest ?? '',
+    ...(subject !== undefined && { subject }),
+    ...(authorization !== undefined && { authorization }),
+    ...(open.uncommitted === true && { uncommitted: true }),
+    ...(changed_hosts.length > 0 && { changed_hosts }),
+  };
+}
+
+/** Returns how a run has ended, or how far it has come. */
+export const outcomeOfRun = ({ outcome, progress }: StoredRecord): string => progress ?? outcome;
+
 /** Returns GitHub's actor, or `user@machine` for a run in a terminal. */
 export const personOfRun = ({ actor, run }: AuditRecord): string =>
   run?.startsWith(`${actor}@`) === true ? run : (actor ?? run ?? 'somebody');
@@ -112,7 +143,6 @@ export function auditRecordText(run: StoredRecord): string {
   const {
     started,
     mode,
-    outcome,
     actor,
     run: where,
     commit,
@@ -128,7 +158,7 @@ export function auditRecordText(run: StoredRecord): string {
   const from = where?.startsWith(`${actor}@`) === true ? [where] : [actor, where].filter(Boolean);
   const changes = uncommitted === true ? ' and changes that were not committed' : '';
   const lines = [
-    `${started.slice(0, 19).replace('T', ' ')} UTC  ${mode}: ${outcome}`,
+    `${started.slice(0, 19).replace('T', ' ')} UTC  ${mode}: ${outcomeOfRun(run)}`,
     `  by ${from.join(', ') || 'somebody'}${commit === null ? '' : `, commit ${commit.slice(0, 12)}${changes}`}`,
     ...(run.authorization === undefined ? [] : [`  ${run.authorization}`]),
     ...(why === null ? [] : [`  why: ${why}`]),

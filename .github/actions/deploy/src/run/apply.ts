@@ -13,6 +13,7 @@ import { addressRangeText } from '../report/addresses.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
+import type { OpenRunRecorder } from './open-run-recorder.ts';
 import { recordCommit, recordingCommitFirst } from './record-commit.ts';
 import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
@@ -26,14 +27,13 @@ interface ApplyResult extends ConvergeResult {
 
 /**
  * Changes the cluster until it matches cluster.yaml. Meanwhile, test clients measure any interruption of service.
- * @param world the state of the cluster, observed after the machines were locked
+ * `world` is the state of the cluster, observed after the machines were locked.
  */
 export async function applyPlan(
   options: RunOptions,
   machines: ClusterMachines,
-  clients: SimulatedClients,
-  world: World,
-  { waves, postponed }: Plan,
+  { clients, recorder }: { readonly clients: SimulatedClients; readonly recorder: OpenRunRecorder },
+  { world, plan: { waves, postponed } }: { readonly world: World; readonly plan: Plan },
 ): Promise<ApplyResult> {
   const { approval, onProgress, signal, request } = options;
   const { cluster } = options.desired;
@@ -68,6 +68,7 @@ export async function applyPlan(
   const waitBeforeSteps = async (steps: readonly Step[], view: ClusterView) => {
     const position = rollout.begin(steps);
     if (position !== null) showPosition(position);
+    recorder.announce(steps, view.world);
     return (await jobWaiter.waitBeforeSteps(steps, view)) || (await prepareBeforeSteps(steps));
   };
 
@@ -75,7 +76,7 @@ export async function applyPlan(
   const planned = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
   const record = () => recordCommit(options, machines, world, { waves });
   const recordingFleet = isDeploy ? recordingCommitFirst(fleet, record, planned) : fleet;
-  const result = await converge(cluster, recordingFleet, repairedWorld, request, {
+  const result = await converge(cluster, recorder.recordingWaves(recordingFleet), repairedWorld, request, {
     approved: approval,
     onProgress,
     signal,

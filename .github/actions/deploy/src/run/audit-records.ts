@@ -1,11 +1,19 @@
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
+import { isRunAlive } from '../planner/verify/unfinished-runs.ts';
 import { type RunRequest, requestIncludesHost } from '../planner/world/cluster-view.ts';
+import { newestOpenRuns } from '../planner/world/runs/open-runs.ts';
 import type { World } from '../planner/world/world.ts';
 import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/records/history.ts';
 import { gitOutput } from '../remote/repository/git-history.ts';
-import { auditRecord, runKey, type StoredRecord, unwrittenRecordWarnings } from '../report/audit-record.ts';
+import {
+  auditRecord,
+  recordOfOpenRun,
+  runKey,
+  type StoredRecord,
+  unwrittenRecordWarnings,
+} from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
@@ -34,18 +42,19 @@ export function fallbackReportForKilledRun(report: RunReport, { provenance }: Ru
  * every locked machine. Does nothing if the run changed nothing.
  */
 export async function recordRun(
-  { desired: { cluster }, provenance, secrets, signal, mode, generatedFolder }: RunOptions,
+  options: RunOptions,
   machines: ClusterMachines,
   state: RunState,
   report: () => RunReport,
 ): Promise<{ readonly record?: AuditRecord }> {
+  const { provenance, secrets, signal } = options;
+  const { cluster } = options.desired;
   const { hostsWithFreedLock } = state;
   const removedWhileUnreachable = unfinishedRemovals(cluster, state);
   const begunSteps = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (hostsWithFreedLock.length === 0 && begunSteps.length === 0) return {};
 
-  const deploysCommit = mode === 'deploy' && provenance.commit !== '';
-  const subject = deploysCommit ? await titleOfCommit(generatedFolder, provenance.commit) : '';
+  const subject = await subjectOfRun(options);
 
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
   const locking = hostsWithFreedLock.map(host =>
@@ -80,6 +89,10 @@ export async function recordRun(
   return { record };
 }
 
+/** Returns the title of the commit that a deploy brings; '' for every other run. */
+export const subjectOfRun = async ({ mode, provenance: { commit }, generatedFolder }: RunOptions): Promise<string> =>
+  mode === 'deploy' && commit !== '' ? titleOfCommit(generatedFolder, commit) : '';
+
 /** GitHub's merge commit has the title of its pull request in the body. */
 async function titleOfCommit(folder: string, commit: string): Promise<string> {
   const message = await gitOutput(folder, 'log', '-1', '--no-show-signature', '--format=%s%n%b', commit);
@@ -111,13 +124,30 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   const hosts = requestedHosts(options);
   const machines = clusterMachinesForHosts(hosts, options);
   try {
-    await machines.observeMachines();
-    const runs = runsOfChosenHosts(await readRecordsOfHosts(machines, hosts), options.request);
+    const observed = await machines.observeMachines();
+    const records = await readRecordsOfHosts(machines, hosts);
+    const runs = runsOfChosenHosts(withOpenRunRecords(records, options.desired.cluster, observed), options.request);
 
     return { runs, errorsByAddress: machines.unreached };
   } finally {
     await machines.close();
   }
+}
+
+/** Adds the runs that have no record of their end, because they are still running or were killed. */
+export function withOpenRunRecords(
+  records: readonly StoredRecord[],
+  desired: ClusterJson,
+  hosts: World['hosts'],
+): StoredRecord[] {
+  const recordedKeys = new Set(records.map(runKey));
+  const openRecords = (newestOpenRuns(desired.cluster, hosts)?.runs ?? [])
+    .map(run =>
+      recordOfOpenRun(desired.cluster, run, isRunAlive({ desired, world: { hosts } }, run) ? 'running' : 'stopped'),
+    )
+    .filter(record => !recordedKeys.has(runKey(record)))
+    .map(record => ({ ...record, hosts: record.changed_hosts ?? desired.hosts.map(({ address }) => address) }));
+  return [...records, ...openRecords].sort(newestFirst);
 }
 
 export const runsOfChosenHosts = (runs: readonly StoredRecord[], request: RunRequest): StoredRecord[] =>

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
 import type { Problem } from '../base/error.ts';
@@ -13,6 +14,7 @@ import { loadReporterOf, reportHaltedLoads, reportOpenLoads } from '../planner/v
 import { verifyCluster } from '../planner/verify/verify.ts';
 import { readOnlyView } from '../planner/world/cluster-view.ts';
 import { LOAD_KINDS, listedLoads, resumesLoads } from '../planner/world/loads/load-jobs.ts';
+import { newestOpenRuns } from '../planner/world/runs/open-runs.ts';
 import { failuresAmongPostponedChanges, type Step } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
@@ -27,8 +29,9 @@ import {
 } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import { ClusterMachines } from './cluster-machines.ts';
-import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
+import { freeLocksOfDeadRuns, lockAndObserve, lockHosts } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
+import { OpenRunRecorder, takesOverOpenRun, withOpenRuns } from './open-run-recorder.ts';
 import {
   addFactsOfRunningNodes,
   addFactsOfWorkLeft,
@@ -74,6 +77,8 @@ interface Run {
   readonly checkBackups: CheckBackups;
   /** Set from the first step until `reportLoads`, because a run that starts the leader may plan twice. */
   loadsToReport?: { readonly before: World; readonly reporter: typeof reportOpenLoads };
+  /** Set while the machines list this run as open. */
+  recorder?: OpenRunRecorder;
 }
 
 /**
@@ -86,14 +91,11 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
   const state = newRunState();
   const report = () => redactData(buildRunReport(options, machines, state), options.secrets);
   const addProblem = (problem: Problem) => updateRunState(state, { problems: [problem] });
+  const run: Run = { options, machines, clients, state, report, checkBackups };
 
   try {
-    await awaitWithCancellationDeadline(
-      options.signal,
-      carryOut({ options, machines, clients, state, report, checkBackups }),
-      CANCELLED_DURING_WAIT_PROBLEM,
-      addProblem,
-    );
+    await awaitWithCancellationDeadline(options.signal, carryOut(run), CANCELLED_DURING_WAIT_PROBLEM, addProblem);
+    await endOpenRun(run, 'early');
 
     Object.assign(state, await withAdviceForShallowClone(options, state));
     Object.assign(state, withUnfinishedWork(options, state, machines.lockedHosts));
@@ -209,8 +211,9 @@ async function change(run: Run, observed: World): Promise<void> {
       reportLoads(run);
       return;
     }
-  } else if (resumesLoads(options.request.intent)) {
-    run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
+  } else {
+    if (resumesLoads(options.request.intent)) run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
+    if (takesOverOpenRun(options, world)) await closeRunsWithoutWorkLeft(run, world, plan);
   }
 
   reportLoads(run);
@@ -325,7 +328,11 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   if (wrongSecrets !== null) return [wrongSecrets];
 
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
-  const { isDone, ...result } = await applyPlan(options, machines, clients, world, plan);
+  const recorder = await OpenRunRecorder.create(options, machines, { world, plan, report: report() });
+  run.recorder = recorder;
+  await recorder.begin();
+
+  const { isDone, ...result } = await applyPlan(options, machines, { clients, recorder }, { world, plan });
   updateRunState(state, result);
 
   const lostLocks = options.signal.aborted ? null : await machines.lostLocksError();
@@ -336,6 +343,7 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
     reporter: isCutOff ? reportOpenLoads : loadReporterOf(intent),
   };
   if (isCutOff) {
+    await endOpenRun(run, isDone && result.problems.length === 0 ? 'complete' : 'early');
     if (lostLocks === null) return [];
     const isReported = result.problems.some(({ code }) => code === lostLocks.problem.code);
     return isReported ? [] : [lostLocks.problem];
@@ -349,7 +357,35 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
     const after = state.world ?? result.world;
     updateRunState(state, { world: await addFactsOfWorkLeft(options, machines, { before: world, after }) });
   }
+
+  await endOpenRun(run, result.problems.length === 0 ? 'complete' : 'early');
   return [];
+}
+
+/** A run may have been killed after its last step, or reverted before its first. Only the list still has it then. */
+async function closeRunsWithoutWorkLeft(run: Run, observed: World, plan: Plan): Promise<void> {
+  const { options, machines, report } = run;
+  const world = { ...observed, hosts: { ...observed.hosts, ...(await lockHosts(options, machines, observed, [])) } };
+
+  // Another run has worked while this one waited for the locks, so the plan is outdated.
+  const [listBefore, list] = [observed, world].map(({ hosts }) =>
+    newestOpenRuns(options.desired.cluster.cluster, hosts),
+  );
+  if (!isDeepStrictEqual(listBefore, list)) return;
+
+  run.recorder = await OpenRunRecorder.create(options, machines, { world, plan, report: report() });
+  await endOpenRun(run, 'complete');
+}
+
+/** Tells the machines how the run has ended, unless it has done so already, or has never begun. */
+async function endOpenRun(run: Run, how: 'complete' | 'early'): Promise<void> {
+  const { recorder, state } = run;
+  if (recorder === undefined) return;
+  delete run.recorder;
+
+  const faults = [...state.problems, ...failuresAmongPostponedChanges(state.postponed)];
+  const { list, notes } = await recorder.end({ isComplete: how === 'complete', faults });
+  updateRunState(state, { notes, world: state.world && withOpenRuns(state.world, list) });
 }
 
 /** Names the loads that a run leaves halted. The health check names those that have stopped otherwise. */

@@ -6,7 +6,7 @@ import { readOnlyView, requestIncludesHost } from '../../planner/world/cluster-v
 import { findReachedMachine, type World } from '../../planner/world/world.ts';
 import { desiredAndDeployedFileReaders } from '../../remote/repository/settings-diff.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { readRecordsOfHosts, runsOfChosenHosts } from '../../run/audit-records.ts';
+import { readRecordsOfHosts, runsOfChosenHosts, withOpenRunRecords } from '../../run/audit-records.ts';
 import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
 import { addFactsOfRunningNodes, hasLeader } from '../../run/planner-facts.ts';
 import type { RunOptions } from '../../run/run-state.ts';
@@ -28,7 +28,7 @@ export async function readClusterHistory(
   const machines = new ClusterMachines(options);
   try {
     const hosts = await machines.observeMachines();
-    const runs = await readRecordsOfHosts(machines, cluster.hosts);
+    const runs = withOpenRunRecords(await readRecordsOfHosts(machines, cluster.hosts), cluster, hosts);
     const unreached = [...machines.unreached];
     const { world, whyNoSettings } = await askCluster(options, machines, initialObservedState(hosts, null));
     const tracesByAddress = await readTraces(options, machines, world);

@@ -1,7 +1,13 @@
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import type { Problem } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
-import { auditRecordText, changeOfRun, personOfRun, type StoredRecord } from '../../report/audit-record.ts';
+import {
+  auditRecordText,
+  changeOfRun,
+  outcomeOfRun,
+  personOfRun,
+  type StoredRecord,
+} from '../../report/audit-record.ts';
 import { allOrNothingPageSection, escapeMarkdown, JOB_SUMMARY_LIMIT, markdownPage } from '../../report/markdown.ts';
 import { mergedProblemNotes } from '../../report/note.ts';
 import { noteAsListItem } from '../../report/note-renderers.ts';
@@ -119,7 +125,8 @@ export function historySummary(
   return markdownPage(sections, JOB_SUMMARY_LIMIT, 'the log of this step has all');
 }
 
-const byLine = (run: StoredRecord): string => `by ${personOfRun(run)} (${run.mode}: ${run.outcome})${motiveOf(run)}`;
+const byLine = (run: StoredRecord): string =>
+  `by ${personOfRun(run)} (${run.mode}: ${outcomeOfRun(run)})${motiveOf(run)}`;
 
 function runLines(run: StoredRecord, nowMs: number): string[] {
   const time = timeText(Date.parse(run.started), nowMs).padEnd(TIME_WIDTH);

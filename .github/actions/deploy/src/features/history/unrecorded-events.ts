@@ -6,12 +6,14 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { runThatStopped } from '../../planner/verify/unfinished-runs.ts';
 import type { ClusterNode, ClusterView } from '../../planner/world/cluster-view.ts';
 import { containerStatePhrase } from '../../planner/world/machines/observed-machine.ts';
 import { nodeNounOf } from '../../planner/world/nodes/placement.ts';
 import type { ConfTexts } from '../../planner/world/settings/conf-sources.ts';
 import { changesByHand } from '../../planner/world/settings/hand-edits.ts';
 import { groupDrift } from '../../planner/world/settings/setting-drift.ts';
+import { stepTitle } from '../../planner/world/step.ts';
 import { BOOT_MS } from '../../remote/machine/nodes/exits.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { isTaskRecord, type StoredRecord } from '../../report/audit-record.ts';
@@ -80,8 +82,23 @@ export function findUnrecordedEvents(facts: HistoryFacts): UnrecordedEvent[] {
   });
 }
 
-const isDuring = ({ started, ended }: StoredRecord, atMs: number): boolean =>
-  Date.parse(started) <= atMs && atMs <= Date.parse(ended);
+/** The record of a killed run ends when its last steps begin. Their statements arrive within this time. */
+const LAST_STATEMENT_MS = 10_000;
+/** A machine finishes the operation of a killed run, and a node may take minutes to stop. */
+const LAST_OPERATION_MS = 900_000;
+
+const isDuring = ({ started, ended, progress }: StoredRecord, atMs: number): boolean =>
+  Date.parse(started) <= atMs && atMs <= Date.parse(ended) + (progress === undefined ? 0 : LAST_STATEMENT_MS);
+
+const hasStepFor = ({ steps }: StoredRecord, { service, host }: ClusterNode): boolean =>
+  steps.some(({ title, started }) => started !== null && `${title} `.includes(` ${service.name} on ${host.address} `));
+
+/** Returns the killed runs whose last steps may have had an effect at this time. */
+const runsKilledShortlyBefore = ({ runs }: HistoryFacts, atMs: number): StoredRecord[] =>
+  runs.filter(
+    ({ progress, ended }) =>
+      progress !== undefined && Date.parse(ended) <= atMs && atMs <= Date.parse(ended) + LAST_OPERATION_MS,
+  );
 
 /** The runs of the planner. No other run starts or stops a node. */
 const rollouts = ({ runs }: HistoryFacts): StoredRecord[] => runs.filter(run => !isTaskRecord(run));
@@ -89,7 +106,7 @@ const rollouts = ({ runs }: HistoryFacts): StoredRecord[] => runs.filter(run => 
 const rolloutsOn = (facts: HistoryFacts, host: string): StoredRecord[] =>
   rollouts(facts).filter(({ hosts }) => hosts.includes(host));
 
-/** Whether this time is after the oldest of these runs and in none of them. A run that holds a lock has no record yet. */
+/** Whether this time is after the oldest of these runs and in none of them. A run that holds a lock has not ended yet. */
 function isBetweenRuns({ view }: HistoryFacts, runs: readonly StoredRecord[], atMs: number): boolean {
   const isAfterOldestRun = runs.some(({ ended }) => Date.parse(ended) < atMs);
   if (!isAfterOldestRun || runs.some(run => isDuring(run, atMs))) return false;
@@ -103,7 +120,10 @@ function isBetweenRuns({ view }: HistoryFacts, runs: readonly StoredRecord[], at
 function unrecordedBoot(facts: HistoryFacts, host: string): (Sighting & { readonly atMs: number }) | null {
   const atMs = facts.tracesByAddress.get(host)?.bootMs ?? null;
   if (atMs === null || !isBetweenRuns(facts, rolloutsOn(facts, host), atMs)) return null;
-  return { text: 'HOSTS booted', host, atMs };
+
+  const rebootTitle = stepTitle({ action: 'reboot', host, service: null });
+  const lastSteps = runsKilledShortlyBefore(facts, atMs).flatMap(({ steps }) => steps);
+  return lastSteps.some(({ title }) => title === rebootTitle) ? null : { text: 'HOSTS booted', host, atMs };
 }
 
 const startMsOf = ({ container, machine }: ClusterNode): number =>
@@ -113,10 +133,12 @@ const startMsOf = ({ container, machine }: ClusterNode): number =>
 const rowTimeMs = (text: string | null | undefined): number => Date.parse(`${text?.replace(' ', 'T')}Z`);
 
 /** A start that follows a boot is a part of that event. */
-function unrecordedStart(facts: HistoryFacts, { host: { address }, service }: ClusterNode, atMs: number): Sighting[] {
+function unrecordedStart(facts: HistoryFacts, node: ClusterNode, atMs: number): Sighting[] {
+  const { service } = node;
+  const { address } = node.host;
   const boot = unrecordedBoot(facts, address);
   const followsBoot = boot !== null && boot.atMs <= atMs && atMs < boot.atMs + BOOT_MS;
-  if (followsBoot) return [];
+  if (followsBoot || runsKilledShortlyBefore(facts, atMs).some(run => hasStepFor(run, node))) return [];
 
   const text = `${service.name} on HOSTS restarted`;
   return isBetweenRuns(facts, rolloutsOn(facts, address), atMs) ? [{ text, host: address, atMs }] : [];
@@ -139,11 +161,13 @@ function lastStartOrExit(facts: HistoryFacts, node: ClusterNode): Sighting[] {
 
   if (container.state === 'running') return unrecordedStart(facts, node, atMs);
 
-  const mayHaveStoppedIt = ({ mode, outcome, ended, steps }: StoredRecord): boolean =>
-    Date.parse(ended) > atMs &&
-    (mode === 'stop' || mode === 'recover' || outcome === 'failed') &&
-    steps.some(({ title, started }) => started !== null && `${title} `.includes(` ${service.name} on ${host} `));
-  if (machine?.lock != null || rolloutsOn(facts, host).some(mayHaveStoppedIt)) return [];
+  const mayHaveStoppedIt = (run: StoredRecord): boolean =>
+    Date.parse(run.ended) > atMs &&
+    (run.mode === 'stop' || run.mode === 'recover' || run.outcome === 'failed') &&
+    hasStepFor(run, node);
+  const isStoppedByRun =
+    runThatStopped(facts.view, node.key) !== null || rolloutsOn(facts, host).some(mayHaveStoppedIt);
+  if (machine?.lock != null || isStoppedByRun) return [];
 
   const text = `${service.name} on HOSTS is down: its container ${containerStatePhrase(container)}`;
   return [{ text, host, atMs: rowTimeMs(row?.last_heartbeat) || null }];
@@ -180,8 +204,12 @@ const handEdits = ({ texts, tracesByAddress }: HistoryFacts, node: ClusterNode):
 function leaderChanges(facts: HistoryFacts): Sighting[] {
   const runs = rollouts(facts);
   const elected = (host: string) => ({ text: `the FE on ${host} became the leader`, host });
+  const followsKilledStep = (atMs: number): boolean =>
+    runsKilledShortlyBefore(facts, atMs).some(run => facts.view.frontends.some(node => hasStepFor(run, node)));
   const logged = [...facts.tracesByAddress].flatMap(([host, { electionsMs }]) =>
-    electionsMs.filter(atMs => isBetweenRuns(facts, runs, atMs)).map(atMs => ({ ...elected(host), atMs })),
+    electionsMs
+      .filter(atMs => isBetweenRuns(facts, runs, atMs) && !followsKilledStep(atMs))
+      .map(atMs => ({ ...elected(host), atMs })),
   );
 
   const leaderIn = (rows: StoredRecord['before']['frontends'] = []) =>

@@ -6,8 +6,8 @@
 # A request on standard input is a header of 2048 bytes and a payload. The header holds `op argument-bytes
 # payload-bytes`, a newline, the arguments (one a line, for printf %b), blanks and a full stop. Arguments that do not
 # fit come after it. An answer is one line: `= NONCE op exit-code` if there is no output, else base64 of a 64-byte
-# header (`NONCE op exit-code`, blanks, newline) and the output. A ping gets no answer, and neither does `load`,
-# whose payload is observe.sh. Starting programs is slow, so the shell does what it can itself.
+# header (`NONCE op exit-code`, blanks, newline) and the output. A ping gets no answer, and neither do `load`,
+# whose payload is observe.sh, and `openRuns`. Starting programs is slow, so the shell does what it can itself.
 #
 # session.ts puts files.sh, own-paths.sh, definitions.sh and containers.sh in front of this text. They hold a function `do_OP` for each
 # operation. Those of the other scripts come with their requests (requests.ts), because some SSH servers accept no command
@@ -140,6 +140,11 @@ while :; do
   fi
   receive "$payload_bytes" "$payload" 600 || break
   if [ "$op" = load ]; then observe_script=$(cat "$payload") && continue; fi
+  if [ "$op" = openRuns ]; then
+    # Each step of a run replaces this record on several machines, so the run does not wait for it.
+    [ -z "$locked" ] || put "$dir/state/history/open-runs" <"$payload" >/dev/null 2>&1
+    continue
+  fi
   clear_answer || break
   case $op in
     observe) observe_machine "$@" ;;

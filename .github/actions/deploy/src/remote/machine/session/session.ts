@@ -54,6 +54,8 @@ export interface MachineSession {
   logs(service: ServiceName, lines: number): Promise<string>;
   /** Stores a run's audit record on the machine, which keeps the newest fifty, and ends the session. */
   record(text: string): Promise<void>;
+  /** Replaces the machine's list of open runs, without waiting for it. A failure shows in the run's audit record. */
+  writeOpenRuns(text: string): void;
   /** Records this run's commit as the machine's last deploy. */
   markDeploy(): Promise<void>;
   /** Writes the times of the last backups for the Prometheus on this machine. */
@@ -189,6 +191,7 @@ export async function openMachineSession(
       const { exitCode, output } = await kept;
       if (exitCode !== 0) throw operationError(host, 'record', say(output));
     },
+    writeOpenRuns: text => frames.send({ operationName: 'openRuns', args: [], payload: Buffer.from(text) }),
     markDeploy: async () => {
       const request = { operationName: 'markDeploy', args: [deployMarkerText(context)] };
       const { exitCode, output } = await ask(request, 'the commit was recorded', query);
