@@ -65,6 +65,13 @@ describe('a file that a container mounts', () => {
     expect(troublesOf(desired, gone)).toEqual([`fail missing-mount: ${HOST} lacks ${JAR}, which ${BE} mounts.`]);
   });
 
+  it('is unknown, and not healthy, while its mount hangs', () => {
+    const findings = healthFindingsOf(readOnlyView(desired, lacking(running, { unanswered_file: JAR })));
+    expect(findings).toContainEqual(
+      expect.objectContaining({ level: 'unknown', message: expect.stringContaining(`${JAR} did not answer`) }),
+    );
+  });
+
   it('keeps `restart` from stopping the node while it is gone', () => {
     const request = { hosts: new Set([HOST]), service: BE, intent: 'restart' } as const;
     expect([restarted(desired, running, request), restarted(desired, gone, request)]).toEqual([[HOST], []]);

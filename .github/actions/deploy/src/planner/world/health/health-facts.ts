@@ -158,8 +158,13 @@ export function mountsOn(v: ClusterView, host: CompiledHost): MachineFacts['moun
   if (!v.machines.has(host.address)) return NOT_READ;
 
   const nodes = [...v.frontends, ...v.backends].filter(node => node.host === host && isAnswering(node));
+  const missing = nodes.flatMap(missingMountsOf);
+  const unansweredFile = v.machines.get(host.address)?.unanswered_file;
+  if (unansweredFile !== undefined && missing.length === 0)
+    return unknownWithReason(`${unansweredFile} did not answer, so its mount may hang`);
+
   return knownValue({
-    missing: nodes.flatMap(missingMountsOf),
+    missing,
     changed: nodes.flatMap(({ service, container }) =>
       (container?.changed_files ?? []).map(path => ({ service: service.name, path })),
     ),

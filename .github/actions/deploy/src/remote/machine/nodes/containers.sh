@@ -129,7 +129,10 @@ exit_if_active() {
 # container may be gone.
 check_mounted_files() {
   mounted_files_in "$dir/.staged/$1/docker-compose.yml" "$2" | while read -r mounted_file; do
-    [ -e "$mounted_file" ] || die "$mounted_file is missing there: put it there, or correct fe_files and be_files in cluster.yaml"
+    timeout 20 stat -L "$mounted_file" >/dev/null 2>&1 || case $? in
+      124 | 143) die "$mounted_file does not answer there, so its mount may hang: repair that mount" ;;
+      *) die "$mounted_file is missing there: put it there, or correct fe_files and be_files in cluster.yaml" ;;
+    esac
   done || exit 1
 }
 
@@ -144,7 +147,7 @@ note_mounted_files() (
   case $1 in starrocks-[fb]e* | starrocks-cn) ;; *) exit 0 ;; esac
   note=$dir/state/${1#starrocks-}/mounted.sha256
   sums=$(mounted_files_in "$(our_file docker-compose.yml)" "$1" | while read -r file; do
-    timeout -s KILL 5 find -L "$file" -maxdepth 0 -type f -size -67108865c -exec sha256sum {} + || break
+    timeout 5 find -L "$file" -maxdepth 0 -type f -size -67108865c -exec sha256sum {} + || break
   done)
   # A file may be a short password.
   if [ -n "$sums" ]; then make_parent "$note" && umask 077 && write "$note" "$sums"; elif [ -e "$note" ]; then rm -f "$note"; fi
