@@ -15,6 +15,7 @@ import {
   parseObservedMachine,
   readMachineStateCommand,
 } from '#deploy/remote/machine/observation/observation.ts';
+import { unseenNodesError } from '#deploy/remote/machine/observation/unseen-nodes.ts';
 import type { AuditRecord } from '#deploy/report/run-report.ts';
 import { deployed } from '../../../planner/plan/worlds.ts';
 import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from '../machine.ts';
@@ -504,7 +505,8 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     it('gives up all files at the first mount that hangs, and calls none of them missing', async () => {
       const { watch, askedFiles, observe } = mounting(['a.jar', 'b.jar'], new Date(0));
       watch('stat', 'exec sleep 600');
-      expect((await observe()).missing_files).toBeUndefined();
+      const { missing_files, unanswered_file } = await observe();
+      expect([missing_files, unanswered_file]).toEqual([undefined, expect.stringMatching(/a\.jar$/)]);
       expect(askedFiles()).toEqual(['a.jar']);
     });
   });
@@ -865,6 +867,32 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       new Set(['8 docker', '3 dmesg']),
     );
     expect(limited.length).toBe(m.calls.length + 1);
+  });
+
+  it('gives Docker more time if `timeouts.query` is longer', async () => {
+    const m = machine(shell);
+    m.fakeCommand('timeout', `[ "$2" != docker ] || echo "$1" >>'${m.fake}/limits'; shift; exec "$@"`);
+    await m.exec(readMachineStateCommand(m.host, { query: 120 }));
+    expect(new Set(readFileSync(join(m.fake, 'limits'), 'utf8').trim().split('\n'))).toEqual(new Set(['48']));
+  });
+
+  it.each(['version', 'compose', 'ps', 'inspect'])('calls the nodes unseen if `docker %s` times out', async verb => {
+    const m = machine(shell);
+    m.set('ps', listed('starrocks-fe', 'x', ''));
+    m.fakeCommand('timeout', `[ "$3" != ${verb} ] || exit 124; shift; exec "$@"`);
+    const error = unseenNodesError('10.0.0.1', await look(m), cluster);
+    expect(error?.problem.message).toBe('Docker on 10.0.0.1 did not answer within 8 s, so its containers are unknown.');
+  });
+
+  it('calls the nodes of a stopped Docker unseen only while they may run, as with live-restore', async () => {
+    const m = machine(shell);
+    m.fakeCommand('docker', 'echo "Cannot connect to the Docker daemon" >&2; exit 1');
+    const last_deploy = { cluster: cluster.cluster, repository: '', commit: '', run: '', time: '' };
+    const stopped = { ...(await look(m)), last_deploy, listeners: [], foreign_starrocks: [] };
+    const running = { ...stopped, listeners: [{ port: 9030, service: null, owner_process: 'java' }] };
+
+    expect(unseenNodesError('10.0.0.1', stopped, cluster)).toBeNull();
+    expect(unseenNodesError('10.0.0.1', running, cluster)?.problem.message).toContain('its daemon is not running');
   });
 
   it('reports Docker as not answering, not as having no containers, if `docker inspect` times out', async () => {

@@ -107,7 +107,7 @@ export async function readTakenPorts(
 ): Promise<NewMachinePorts | DeployedMachinePorts> {
   const limits = { timeoutMs: cluster.timeouts.query * 1000, maxBytes: 64 * 2 ** 20 };
   const asked = Date.now();
-  const answer = await connection.exec(readMachineStateCommand(host), limits);
+  const answer = await connection.exec(readMachineStateCommand(host, cluster.timeouts), limits);
   const machine = parseObservedMachine(host, cluster, answer, asked);
   if (!isUndeployedMachine(machine, cluster)) {
     const found = evaluateCondition(PORTS_ARE_FREE, {

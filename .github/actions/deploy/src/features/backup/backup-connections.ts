@@ -98,7 +98,7 @@ export class BackupConnections {
   /** Connects to every machine, also to those whose connection has broken. */
   async connect(): Promise<void> {
     for (const address of this.machines.connections.addresses) this.machines.connections.disconnect(address);
-    this.hosts = await this.machines.observeMachines();
+    this.hosts = this.machines.connections.withUnseenNodesAsUnknown(await this.machines.observeMachines());
   }
 
   /**

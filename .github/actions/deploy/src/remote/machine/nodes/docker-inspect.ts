@@ -41,6 +41,7 @@ export const DOCKER_DAEMON_DOWN =
 function unusableDocker(said: string): ObservedMachine['docker'] {
   const named = NAMED_FAULTS.find(([name]) => name === said.trim());
   if (named !== undefined) return unknownWithCause(...named);
+  if (said === 'no-answer') return unknownWithReason('its daemon does not answer');
   if (/permission denied/i.test(said))
     return unknownWithCause('forbidden', 'the SSH user may not use it (permission denied on its socket)');
   if (DOCKER_DAEMON_DOWN.test(said)) return unknownWithReason('its daemon is not running');

@@ -16,11 +16,12 @@ put_answer() { printf '\n%s %s\n' "$1" "$(head -c 1000000 | base64 -w 0)"; }
 # Prints what docker knows of each container that looks like a node. podman writes `Id` where Docker writes `ID`.
 inspect_containers() {
   command -v docker >/dev/null 2>&1 || return 0
-  ids=$(timeout 8 docker ps -a --no-trunc --format '{{json .}}' 2>/dev/null |
+  list=$(timeout 15 docker ps -a --no-trunc --format '{{json .}}' 2>/dev/null) || return
+  ids=$(printf '%s\n' "$list" |
     grep -E 'starrocks|(fe|be|cn|allin1)-ubuntu|start_(fe|be|cn|backend)\.sh|(fe|be|cn)_entrypoint\.sh' |
     sed -nE 's/.*"I[Dd]":"([0-9a-f]*)".*/\1/p')
   # shellcheck disable=SC2086 # ids are words
-  [ -z "$ids" ] || timeout 8 docker inspect $ids 2>/dev/null
+  [ -z "$ids" ] || timeout 15 docker inspect $ids 2>/dev/null
 }
 
 # variables_of_images INSPECTED: podman writes the ids of images without `sha256:`
@@ -104,6 +105,8 @@ describe_metadata() {
 }
 
 inspected=$(inspect_containers)
+# Without Docker's answer, its nodes would look like plain processes. 124 is the code of `timeout`, and 143 that of busybox's.
+case $? in 124 | 143) printf '\ndocker-timed-out\n' && exit ;; esac
 images=$(variables_of_images "$inspected")
 echo starrocks-ha | put_answer begin
 id -u | put_answer user

@@ -56,6 +56,8 @@ async function inventoryOf(
       timeoutMs: LIMITS.answer * 1000,
       maxBytes: 8_000_000,
     });
+    if (stdout.endsWith('\ndocker-timed-out\n')) return unknownWithReason('its Docker did not answer in time');
+
     const seen = parseInventory(address, stdout);
     return seen === null ? unknownWithReason('its answer was cut off') : knownValue(seen);
   } catch (error) {

@@ -53,12 +53,18 @@ export const NO_CACHED_FACTS: CachedMachineFacts = {
   image_ids_by_reference: {},
 };
 
+type Timeouts = Pick<ClusterJson['timeouts'], 'query'>;
+
+/** An observation must end within `timeouts.query`. Docker gets a part of that, so that the other facts still arrive. */
+export const dockerLimitSeconds = ({ query }: Timeouts): number => Math.max(8, Math.floor(query * 0.4));
+
 /** Arguments of observe.sh for one host. */
-export function observeScriptArguments(host: CompiledHost, before: CachedMachineFacts): string[] {
+export function observeScriptArguments(host: CompiledHost, before: CachedMachineFacts, timeouts?: Timeouts): string[] {
   const containers = allServicesOf(host);
   const one = (folders: string[]): string => folders[0] ?? '';
   return [
     host.deploy_dir,
+    ...(timeouts === undefined ? [] : ['docker', String(dockerLimitSeconds(timeouts))]),
     ...(before.docker.known ? ['again'] : []),
     'fe',
     // Look for FE metadata even on a machine without an FE: if an earlier FE left some, no new cluster may be created.
@@ -94,14 +100,14 @@ export function observeScriptArguments(host: CompiledHost, before: CachedMachine
 }
 
 /** Returns the read-only shell command that prints a machine's state: its containers, files, data folders and ports. */
-export const readMachineStateCommand = (host: CompiledHost): string =>
+export const readMachineStateCommand = (host: CompiledHost, timeouts?: Timeouts): string =>
   [
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
     'sh',
     '-c',
     shellQuote(minifyScript(observeScript)),
     'sh',
-    ...observeScriptArguments(host, NO_CACHED_FACTS).map(shellQuote),
+    ...observeScriptArguments(host, NO_CACHED_FACTS, timeouts).map(shellQuote),
   ].join(' ');
 
 /**
@@ -189,6 +195,9 @@ export function parseObservedMachine(
       .split('\n')
       .filter(name => /^[0-9a-f]{64}$/.test(name)),
     containers: own,
+    ...(found('containers') === null && {
+      unlisted_containers: found('docker-error') === 'no-answer' ? 'no-answer' : 'error',
+    }),
     ...parseRecentExits(containers, { uptime: text('uptime'), kills: text('kills'), nowMs }),
     hand_made_containers: inspected.flatMap(({ clusterName: name, handMadeContainer }) =>
       name === '' && handMadeContainer !== null
@@ -207,6 +216,7 @@ export function parseObservedMachine(
     ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
     ...(unmountedInUse.length > 0 && { unmounted_scratch_folders: unmountedInUse }),
     ...(found('missing-file') !== null && { missing_files: [...new Set(all('missing-file'))] }),
+    ...(found('unanswered-file') !== null && { unanswered_file: text('unanswered-file') }),
     ...parseMisplacedFolders(all('be'), text('elsewhere')),
     fe: parseFeData(text('fe'), Number(clock)),
     be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host, { containers: own, nowMs }))),

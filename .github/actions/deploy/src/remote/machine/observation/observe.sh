@@ -1,7 +1,7 @@
 # Observes one machine and changes nothing. POSIX sh; needs coreutils, grep, sed, awk, GNU find, util-linux, and docker
 # if it is there. No here-document: bash before 5.1 writes each to a file, which fails on a full disk.
 #
-#   observe.sh [inside MEMORY] DEPLOY_DIR [again] [fe META STATE COPY] [be NAME STATE COPY COUNT FOLDER...]...
+#   observe.sh [inside MEMORY] DEPLOY_DIR [docker SECONDS] [again] [fe META STATE COPY] [be NAME STATE COPY COUNT FOLDER...]...
 #              [conf PATH SHA256]... [mounted SERVICE PATH]... [port N]... [image REF]... [disk PATH...]
 #
 # Prints one line `seen base64`: facts, each `name bytes`, a newline, so many bytes, a newline; the last one is `end`.
@@ -45,12 +45,14 @@ check_find() { find / -maxdepth 0 -printf '' -quit 2>/dev/null || fact lacking '
 # --- docker: missing, forbidden and stopped need three different fixes
 # try_docker ARGUMENT...: sets `docker_answer` to its answer or error, and `docker_code`; one that hangs must not block the rest
 try_docker() {
-  docker_answer=$(timeout 8 docker "$@" 2>&1)
+  docker_answer=$(timeout "$docker_seconds" docker "$@" 2>&1)
   docker_code=$?
+  # 124 is the code of `timeout`, and 143 that of busybox's.
+  case $docker_code in 124 | 143) docker_answer=no-answer ;; esac
   return "$docker_code"
 }
 # ask_docker ARGUMENT...: prints the answer without warnings
-ask_docker() { timeout 8 docker "$@" 2>/dev/null; }
+ask_docker() { timeout "$docker_seconds" docker "$@" 2>/dev/null; }
 # inspect_containers LIST: sets `container_ids` and `inspected` to our containers, and to hand-made ones of the same names,
 # which can be adopted. If one disappears meanwhile, docker fails but prints the others. A timeout must fail: the machine
 # would seem to have none.
@@ -58,7 +60,7 @@ inspect_containers() {
   container_ids=$(printf '%s\n' "$1" |
     sed -nE '/starrocks-ha\.cluster=|"Names":"starrocks-(fe|cn|be(-[0-9]+)?)"/s/.*"ID":"([0-9a-f]*)".*/\1/p') || return 1
   # shellcheck disable=SC2086 # ids are hexadecimal words
-  [ -z "$container_ids" ] || inspected=$(ask_docker inspect $container_ids) || [ $? != 124 ]
+  [ -z "$container_ids" ] || inspected=$(ask_docker inspect $container_ids) || case $? in 124 | 143) return 1 ;; esac
 }
 is_podman() {
   try_docker --version
@@ -74,12 +76,11 @@ find_containers() {
   elif [ -z "$is_repeat" ] && ! { try_docker version --format '{{.Server.Version}}' && engine=${docker_answer##*"$line_end"}; }; then
     fact docker-error "$(printf %.1000s "$docker_answer")"
   elif [ -z "$is_repeat" ] && ! { try_docker compose version --short && compose=${docker_answer##*"$line_end"}; }; then
-    # 124 is the code of `timeout`, and 143 that of busybox's.
-    case $docker_code in 124 | 143) fact docker-error '' ;; *) fact docker-error no-compose ;; esac
+    case $docker_answer in no-answer) fact docker-error no-answer ;; *) fact docker-error no-compose ;; esac
   elif ! try_docker ps -a --no-trunc --format '{{json .}}'; then
     fact docker-error "$(printf %.1000s "$docker_answer")"
   elif container_list=$docker_answer && ! inspect_containers "$container_list"; then
-    fact docker-error ''
+    fact docker-error no-answer
   else
     has_docker=yes
   fi
@@ -473,11 +474,12 @@ report_other_conf() {
 }
 
 # ask_about_file COMMAND...: sets `text` to its output. A mount may hang, so after one timeout no file is asked any more.
+# TERM ends a wait for NFS too, and the timeout of uutils fails to send KILL.
 ask_about_file() {
   text=''
   [ -z "$is_mount_hung" ] || return 1
-  text=$(timeout -s KILL 2 "$@" 2>/dev/null) && return
-  case $? in 124 | 137) is_mount_hung=yes ;; esac
+  text=$(timeout 2 "$@" 2>/dev/null) && return
+  case $? in 124 | 143) is_mount_hung=yes ;; esac
   return 1
 }
 
@@ -499,7 +501,7 @@ has_recorded_content() {
 # report_mounted_file SERVICE PATH: reports that it is missing, or else its time unless it is as at the last start by a run
 report_mounted_file() {
   if ! ask_about_file stat -Lc '%Z %s' "$2"; then
-    [ -z "$is_mount_hung" ] || return 0
+    [ -z "$is_mount_hung" ] || { fact unanswered-file "$2"; return; }
     find_existing "$2"
     # A folder that this user cannot enter may hold the file.
     if [ "$existing_path" != "$2" ] && { [ -x "$existing_path" ] || [ ! -d "$existing_path" ]; }; then fact missing-file "$2"; fi
@@ -729,6 +731,8 @@ session_memory='' is_repeat=''
 [ "$1" != inside ] || { session_memory=$2; shift 2; }
 dir=$1
 shift
+docker_seconds=8
+[ "${1-}" != docker ] || { docker_seconds=$2; shift 2; }
 [ "${1-}" != again ] || { is_repeat=yes; shift; }
 while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
 

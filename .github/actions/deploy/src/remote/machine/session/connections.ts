@@ -20,6 +20,7 @@ import {
   parseObservedMachine,
   readMachineStateCommand,
 } from '../observation/observation.ts';
+import { unseenNodesError } from '../observation/unseen-nodes.ts';
 
 interface Options {
   readonly cluster: ClusterJson;
@@ -74,7 +75,10 @@ export class MachineConnections {
         const { address, ssh } = host;
         const connection = this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
         const asked = Date.now();
-        const answer = await connection.exec(readMachineStateCommand(host), this.#limits);
+        const answer = await connection.exec(
+          readMachineStateCommand(host, this.#options.cluster.timeouts),
+          this.#limits,
+        );
         const machine = parseObservedMachine(host, this.#options.cluster, answer, asked);
         this.#lastObservedByAddress.set(address, machine);
         return knownValue(machine);
@@ -168,6 +172,23 @@ export class MachineConnections {
       .filter(address => hosts[address]?.known !== false)
       .map(address => [address, this.failed(address, sshForwardingDisabledError(address))] as const);
     return { ...hosts, ...Object.fromEntries(deaf) };
+  }
+
+  /**
+   * Counts a machine as unknown if nodes may run there that Docker has not listed. Every decision and report about nodes
+   * reads machines that have passed here, so none takes an unread list of containers for an empty one.
+   */
+  withUnseenNodesAsUnknown(hosts: World['hosts']): World['hosts'] {
+    const judged = Object.entries(hosts).map(([address, answer]) => {
+      if (!answer.known) return [address, answer] as const;
+
+      const error = unseenNodesError(address, answer.value, this.#options.cluster);
+      if (error !== null) return [address, this.failed(address, error)] as const;
+
+      if (this.errorsByAddress.get(address)?.problem.code === 'E_DOCKER') this.errorsByAddress.delete(address);
+      return [address, answer] as const;
+    });
+    return Object.fromEntries(judged);
   }
 
   /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
