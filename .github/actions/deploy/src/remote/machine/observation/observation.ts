@@ -38,6 +38,7 @@ import {
 } from '../nodes/docker-inspect.ts';
 import { parseRecentExits } from '../nodes/exits.ts';
 import { parsePortListeners, unmanagedStarRocksProcesses } from '../nodes/processes.ts';
+import { parseOpenRuns } from '../records/open-runs.ts';
 import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from '../session/command-output.ts';
 import { parseEditedFiles } from '../settings/edited-files.ts';
 import observeScript from './observe.sh';
@@ -230,6 +231,7 @@ export function parseObservedMachine(
     image_ids_by_reference: { ...before.image_ids_by_reference, ...imagesOf(text('images')) },
     ...(found('image-versions') !== null && { versions_by_image_id: versionsOf(text('image-versions')) }),
     lock: found('lock') === null ? null : lockOf(text('lock')),
+    ...parseOpenRuns(found('open-runs')),
     ...rebootOf(text('reboot'), Number(clock)),
     ...(isThisMachine(text('boot')) && { is_runner_machine: true }),
     ...(/^[1-9]/.test(text('uid')) && { is_without_root: true }),
@@ -301,6 +303,7 @@ function markerOf(text: string | null): DeployMarker | null {
   if (found === null || typeof found !== 'object') return null;
   const value = (key: keyof DeployMarker): string => (typeof found[key] === 'string' ? found[key] : '');
   return {
+    ...(found['format'] !== undefined && { format: 2 }),
     cluster: value('cluster'),
     repository: value('repository'),
     commit: value('commit'),

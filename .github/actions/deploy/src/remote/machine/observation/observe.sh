@@ -243,6 +243,8 @@ report_deploy_dir() {
   [ -n "$session_memory" ] || report_unreached_removals
   [ -n "$session_memory" ] || report_edited_files
   [ -n "$session_memory" ] || report_lock
+  # After the lock: a run closes its entry before it gives up the lock, and must not seem to have died in between.
+  if [ -r state/history/open-runs ]; then read_text state/history/open-runs && fact open-runs "$text"; fi
   cd / || exit 1
 }
 
