@@ -104,7 +104,7 @@ export async function openMachineSession(
     nonce,
     host.deploy_dir,
     String(context.idleLimitSeconds ?? silenceSeconds(context.cluster)),
-    ...observeScriptArguments(host, context.cachedFacts),
+    ...observeScriptArguments(host, context.cachedFacts, context.cluster.timeouts),
   ];
   const command = [
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
