@@ -522,6 +522,21 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     expect(m.changes).toEqual([]);
   });
 
+  it('puts a file in place of the empty folder that Docker has created, but deletes no other folder', async () => {
+    const m = machine(shell);
+    for (const file of m.host.files) mkdirSync(join(m.deploy, file.path), { recursive: true });
+    writeFileSync(join(m.deploy, '.env/mine'), 'kept');
+    const s = await locked(m);
+    await s.run(stage);
+    const refresh = { kind: 'refresh', host: at, digest: HOST_DIGEST } as const;
+    await expect(s.run(refresh)).rejects.toThrow('.env cannot be written');
+    expect(m.read('.env/mine')).toBe('kept');
+
+    rmSync(join(m.deploy, '.env/mine'));
+    await s.run(refresh);
+    expect(m.host.files.map(file => m.read(file.path))).toEqual([...m.files.values()].map(String));
+  });
+
   describe('docker-compose.yml', () => {
     const compose = (image: string, label = '${DIGEST}') =>
       `services:\n${['fe', 'be'].map(name => `  starrocks-${name}:\n    image: ${image}-${name}\n    labels:\n      digest: ${label}\n`).join('')}`;

@@ -73,6 +73,13 @@ write() {
   printf '%s\n' "$2" | put "$1"
 }
 
+# move_into_place FILE TARGET: if a container starts while a file that it mounts is missing, as on a new disk, Docker creates
+# an empty folder there
+move_into_place() {
+  [ ! -d "$2" ] || rmdir "$2" 2>/dev/null
+  mv -fT "$1" "$2"
+}
+
 # mark_deploy MARKER
 mark_deploy() { write "$dir/state/deployed.json" "$1" || die "$dir/state/deployed.json cannot be written"; }
 
@@ -151,7 +158,7 @@ install_files() (
     die "$dir/$target cannot be written; no file was changed"
   done
   for target; do
-    { mv -fT "$dir/$target.starrocks-ha-new" "$dir/$target" && forget_held "$target"; } || die "$dir/$target cannot be written"
+    { move_into_place "$dir/$target.starrocks-ha-new" "$dir/$target" && forget_held "$target"; } || die "$dir/$target cannot be written"
   done
 )
 
@@ -196,7 +203,7 @@ release_held_files() (
   for path; do
     [ -e "$dir/.held/$path" ] || continue
     case $path in .env | app.env | docker-compose.yml) must_wait "$path" "$adopted" && continue ;; esac
-    { keep_copy "$path" && make_parent "$dir/$path" && mv -fT "$dir/.held/$path" "$dir/$path"; } || die "$dir/$path cannot be written"
+    { keep_copy "$path" && make_parent "$dir/$path" && move_into_place "$dir/.held/$path" "$dir/$path"; } || die "$dir/$path cannot be written"
   done
 )
 
