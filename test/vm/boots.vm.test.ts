@@ -41,10 +41,10 @@ async function comesBackWithItsRow(): Promise<void> {
 }
 
 async function waitsWithoutItsDisk(): Promise<void> {
-  await vm.boot('absent');
   await expect.poll(startUnit, PATIENTLY).toMatch(/NRestarts=[1-9]/);
   expect(await running()).toEqual(['bystander']);
   expect(await vm.run('find /data -type f')).toBe('');
+  expect(await vm.run('systemctl is-active starrocks-ha-stop')).toBe('active');
 
   for (const words of [['status'], ['diagnose'], ['doctor'], ['deploy', '--yes']]) {
     const { code, text } = await command([...words, '--details']);
@@ -115,8 +115,10 @@ it('a shutdown stops the nodes before Docker, the network and the disk', async (
 });
 
 it('without the disk, the stopped nodes wait, and every command names the disk', async () => {
-  await waitsWithoutItsDisk();
+  await vm.boot('absent');
+  // After five minutes, the start unit tries the nodes without their disk, which changes their exit codes.
   expect(await ofNodes('ExitCode')).toMatch(/^0\n(0|143)$/);
+  await waitsWithoutItsDisk();
 });
 
 it('the nodes start by themselves when the disk comes late', async () => {
@@ -128,6 +130,7 @@ it('after a power cut, they wait for a late disk too', async () => {
   // The stand-in does not flush its files, as StarRocks does.
   await vm.run('sync');
   await vm.cutPower();
+  await vm.boot('absent');
   await waitsWithoutItsDisk();
   await vm.attachDataDisk();
   await comesBackWithItsRow();

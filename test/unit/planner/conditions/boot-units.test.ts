@@ -24,8 +24,8 @@ case $1 in
       esac
     done
     grep -lx "$wanted" */state | cut -d / -f 1 | grep -E "\${filters#|}" || true ;;
-  inspect) case $3 in *Mounts*) cat "$id/started" "$id/mounts" ;; *) echo "$(cat "$id/started")$(cat "$id/error")" ;; esac ;;
-  stop) echo "stop $id" >>../calls; echo exited >"$id/state" ;;
+  inspect) case $3 in *Mounts*) cat "$id/mounts" ;; *) echo "$(cat "$id/started")$(cat "$id/error")" ;; esac ;;
+  stop) echo "stop $id" >>../calls; echo exited >"$id/state"; [ ! -e ../restarts ] || echo later >"$id/started"; [ ! -e ../cut-off ] ;;
   start) [ ! -e ../no-start ] && echo "start $id" >>../calls && echo running >"$id/state" ;;
 esac`;
 
@@ -33,7 +33,7 @@ describe('the script of the boot units', () => {
   let machine: Machine;
 
   function container(name: string, state: 'running' | 'exited', { started = 'monday', error = '' } = {}): void {
-    const files = { state, started, error, mounts: `/data/${name}` };
+    const files = { state, started, error, mounts: join(machine.fake, 'box', name) };
     for (const [file, text] of Object.entries(files)) machine.set(`box/${name}/${file}`, `${text}\n`);
   }
 
@@ -71,6 +71,39 @@ describe('the script of the boot units', () => {
     expect(machine.calls).toEqual(['stop starrocks-fe']);
   });
 
+  it('stops no node if the start unit is disabled, because nothing would start it again', async () => {
+    machine.fakeCommand('systemctl', '[ "$1" != is-enabled ] && echo stopping');
+    expect([await run('stop'), machine.calls]).toEqual([0, []]);
+  });
+
+  it.each([
+    ['Docker has restarted them during the shutdown', 'restarts'],
+    ['the shutdown was cut off while they stopped', 'cut-off'],
+  ])('starts the nodes if %s', async (_, trouble) => {
+    machine.set(trouble, '');
+    await run('stop');
+    expect([await run('start'), starts()]).toEqual([0, ['start starrocks-be', 'start starrocks-fe']]);
+  });
+
+  it('forgets the unfinished note of a node that Docker has started, which a person may stop later', async () => {
+    machine.set('cut-off', '');
+    await run('stop');
+    container('starrocks-be', 'running');
+    await run('start');
+    container('starrocks-be', 'exited');
+    expect([await run('start'), starts()]).toEqual([0, ['start starrocks-fe']]);
+  });
+
+  it.each([
+    [19, 1, 0],
+    [20, 0, 2],
+  ])('after %i tries without the disk, ends with %i and starts %i nodes', async (tries, code, started) => {
+    await run('stop');
+    machine.set('unmounted', '');
+    machine.fakeCommand('systemctl', `echo ${tries}`);
+    expect([await run('start'), starts().length]).toEqual([code, started]);
+  });
+
   it('starts the nodes that it has stopped, but only when their disk is mounted', async () => {
     await run('stop');
     machine.set('unmounted', '');
@@ -102,6 +135,15 @@ describe('the script of the boot units', () => {
     expect(await run('start')).toBe(1);
   });
 
+  it('repeats a failed start only when Docker need not create what the container mounts', async () => {
+    container('starrocks-fe', 'exited', { error: ' failed' });
+    machine.set('box/starrocks-fe/mounts', `${join(machine.fake, 'fe.env')}\n\n`);
+    expect([await run('start'), starts()]).toEqual([1, []]);
+
+    machine.set('fe.env', '');
+    expect([await run('start'), starts()]).toEqual([0, ['start starrocks-fe']]);
+  });
+
   it('asks for another try while Docker does not answer', async () => {
     machine.fakeCommand('docker', 'exit 1');
     expect(await run('start')).toBe(1);
@@ -127,15 +169,17 @@ describe('the boot units', () => {
     );
   });
 
-  it('depend on no unit, so that neither a restart of Docker nor a missing disk pulls them along', () => {
-    const lines = filesFor().flatMap(file => file.lines);
-    expect(lines.filter(line => /^(Requi\w+|BindsTo|PartOf|Before)=/.test(line))).toEqual([]);
+  it('tie only the start unit to Docker, so that a restart of Docker stops no node and no boot waits for a disk', () => {
+    const ties = filesFor().map(({ lines }) =>
+      lines.filter(line => /^(Requi\w+|BindsTo|PartOf|Before|WantedBy)=/.test(line)),
+    );
+    expect(ties).toEqual([[], ['PartOf=docker.service', 'WantedBy=docker.service'], []]);
   });
 
   it('count as installed with exactly the files that `doctor --fix` writes', async ({ onTestFinished }) => {
     const machine = new Machine('dash', { commands: 'all' });
     onTestFinished(() => machine.remove());
-    machine.fakeCommand('systemctl', 'state=${1#is-}; shift; for _; do echo "$state"; done');
+    machine.fakeCommand('systemctl', 'case $1 in is-enabled) echo enabled; echo static ;; *) echo active ;; esac');
     const level = async () => {
       const probe = NODES_FOLLOW_THE_MACHINE.factCommands?.['boot_units'];
       return resultFor((await machine.exec(`machine_root=${machine.root}; ${probe}`)).stdout.trim())?.level;
@@ -148,6 +192,17 @@ describe('the boot units', () => {
       writeFileSync(join(machine.root, path), `${lines.join('\n')}\n`);
     }
     expect(await level()).toBe('ok');
+  });
+
+  it('are named as those of version 0.10.0, which `doctor --fix` replaces', () => {
+    expect(resultFor('0123 enabled enabled active')).toMatchObject({
+      level: 'warn',
+      says: expect.stringContaining('units of version 0.10.0'),
+      changes: expect.arrayContaining([
+        { kind: 'run', commandWords: ['systemctl', 'disable', 'starrocks-ha-stop.service'] },
+      ]),
+    });
+    expect(resultFor('0123 enabled static active')?.says).not.toContain('0.10.0');
   });
 
   it('are a warning without a change on a machine without systemd', () => {

@@ -1,6 +1,6 @@
 /*
- * Two systemd units cover the boots and shutdowns that no run has started. Both are only ordered after Docker, and Docker
- * depends on neither. So a restart of Docker stops no node, and a missing disk holds up nobody else's containers.
+ * Two systemd units cover the boots and shutdowns that no run has started. Neither Docker nor a target of the boot waits
+ * for them. So a missing disk holds up nothing else, and a restart of Docker stops no node.
  */
 import { createHash } from 'node:crypto';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
@@ -27,17 +27,26 @@ function mountUnitsAbove(folder: string): string[] {
   return parts.map((_, at) => `${parts.slice(0, at + 1).join('-')}.mount`);
 }
 
-/** The script ends at once, and systemd repeats it for as long as a node has to wait. */
+/** The stop unit needs its order only at the shutdown. An ordinary start would wait for each disk that is still missing. */
+const ACTIVATE_STOP_UNIT = ['systemctl', 'start', '--job-mode=ignore-dependencies', STOP_UNIT];
+
+/**
+ * Runs after each start of Docker, which may know the containers only once its own disk is there. The script ends at once,
+ * and systemd repeats it for as long as a node has to wait. It ends with Docker, because a question to Docker's socket
+ * would start Docker again, and before the stop unit acts, because it would undo that unit's work.
+ */
 const START_UNIT_TEXT = `[Unit]
 Description=Start the StarRocks nodes when their disks are mounted
-After=docker.service
+After=docker.service ${STOP_UNIT}
+PartOf=docker.service
 StartLimitIntervalSec=0
 [Service]
+ExecStartPre=-/bin/${ACTIVATE_STOP_UNIT.join(' ')}
 ExecStart=/bin/sh ${SCRIPT} start
 Restart=on-failure
 RestartSec=15
 [Install]
-WantedBy=multi-user.target`;
+WantedBy=docker.service`;
 
 /** systemd stops units in the reverse order of their start. A disk with `nofail` is no part of local-fs.target's order. */
 const stopUnitText = (host: CompiledHost): string => `[Unit]
@@ -49,9 +58,7 @@ Type=oneshot
 RemainAfterExit=yes
 ExecStart=/bin/true
 ExecStop=/bin/sh ${SCRIPT} stop
-TimeoutStopSec=${BE_STOP_SECONDS + FE_STOP_SECONDS}
-[Install]
-WantedBy=multi-user.target`;
+TimeoutStopSec=${BE_STOP_SECONDS + FE_STOP_SECONDS}`;
 
 /** In the order of `BOOT_FILES`. */
 const textsOf = (host: CompiledHost): string[] => [script.trimEnd(), START_UNIT_TEXT, stopUnitText(host)];
@@ -60,15 +67,20 @@ const textsOf = (host: CompiledHost): string[] => [script.trimEnd(), START_UNIT_
 export const currentBootUnitsFact = (host: CompiledHost): string =>
   `${createHash('sha256')
     .update(`${textsOf(host).join('\n')}\n`)
-    .digest('hex')} enabled enabled active`;
+    .digest('hex')} enabled static active`;
+
+/** Only version 0.10.0 has enabled the stop unit. */
+const hasFirstUnits = (fact: string): boolean => fact.split(' ')[2] === 'enabled';
 
 const installation = (host: CompiledHost): MachineChange[] => [
   ...textsOf(host).map(
     (text, at): MachineChange => ({ kind: 'write', path: BOOT_FILES[at] ?? '', lines: text.split('\n') }),
   ),
   runCommandChange('systemctl', 'daemon-reload'),
-  runCommandChange('systemctl', 'enable', START_UNIT),
-  runCommandChange('systemctl', 'enable', '--now', STOP_UNIT),
+  // These two also remove the links of version 0.10.0. Neither starts or stops a unit.
+  runCommandChange('systemctl', 'reenable', START_UNIT),
+  runCommandChange('systemctl', 'disable', STOP_UNIT),
+  runCommandChange(...ACTIVATE_STOP_UNIT),
 ];
 
 export const NODES_FOLLOW_THE_MACHINE = conditionFromShellProbes({
@@ -81,6 +93,8 @@ export const NODES_FOLLOW_THE_MACHINE = conditionFromShellProbes({
   },
   findFault: ({ boot_units }, { host }) => {
     if (boot_units === '') return `${host.address} does not run systemd.`;
+    if (hasFirstUnits(boot_units))
+      return `${host.address} has the systemd units of version 0.10.0, which can delay a boot and keep nodes down after it.`;
     return (
       boot_units !== currentBootUnitsFact(host) && `${host.address} lacks the current systemd units for its nodes.`
     );
