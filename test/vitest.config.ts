@@ -166,7 +166,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'lab',
-          include: ['test/{days,e2e,faults,stand-in,unit,workflows}/**/*.lab.test.ts'],
+          include: ['test/{days,e2e,faults,stand-in,systemd,unit,workflows}/**/*.lab.test.ts'],
           testTimeout: 300_000,
           hookTimeout: 300_000,
         },
