@@ -178,6 +178,7 @@ const MANY_VERSIONS = 0.5;
 
 const TABLET_VERSIONS: HealthCheck<'be'> = {
   name: 'tablet-versions',
+  endangers: 'writes',
   subject: 'be',
   modes: 'shared-nothing',
   healthyStateText: 'tablets with few versions',

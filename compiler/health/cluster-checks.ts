@@ -110,7 +110,7 @@ const MISSING_REPLICAS: HealthCheck<'cluster'> = {
   healthyStateText: 'all replicas of each tablet',
   warnsWhen:
     'when StarRocks counts unhealthy tablets in a database, and a replica there is marked bad, is gone, or is on a dead BE',
-  whyItMatters: 'One more failure can stop the writes into these tables.',
+  whyItMatters: 'A write into a tablet needs more than half of its replicas.',
   advice: way`${START_BACKENDS}. StarRocks copies the replicas by itself if a machine without one has room.`,
   judge: facts => {
     const copying = (says: string, { missing_replicas }: TabletTroubles): Trouble => ({
@@ -145,7 +145,7 @@ export const FEW_REPLICAS: HealthCheck<'cluster'> = {
     ),
 };
 
-const ERROR_STATE: HealthCheck<'cluster'> = {
+export const ERROR_STATE: HealthCheck<'cluster'> = {
   name: 'replica-error-state',
   subject: 'cluster',
   modes: 'shared-nothing',

@@ -282,6 +282,8 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
   readonly frontendLoses?: 'vote' | 'start';
   /** An FE that fails this check has no vote for certain. With other failures, the leader may still depend on it. */
   readonly stopsJournal?: true;
+  /** The statements of clients that may fail while this check fails. */
+  readonly endangers?: 'writes' | 'reads and writes';
   /** Returns null if all is well, or if nobody has read its facts. Absent if only Prometheus can see the trouble. */
   readonly judge?: (facts: FactsBySubject[Subject]) => Trouble | null;
   readonly alert?: (context: AlertContext) => AlertRule;

@@ -4,6 +4,7 @@ import { anyOf, DEPLOY, manualWay, way, yamlKeyUnder } from './way-out.ts';
 
 const BUCKET: HealthCheck<'bucket'> = {
   name: 'bucket',
+  endangers: 'reads and writes',
   subject: 'bucket',
   modes: 'shared-data',
   healthyStateText: 'a bucket that accepts its keys',
@@ -19,6 +20,7 @@ export const COMPACTION_SCORE = 'starrocks_fe_max_tablet_compaction_score';
 /** The limits are those of CommitRateLimiter.java, where an upper bound of 0 means none. */
 const COMPACTION: HealthCheck<'fe'> = {
   name: 'compaction',
+  endangers: 'writes',
   subject: 'fe',
   modes: 'shared-data',
   healthyStateText: 'compaction that keeps up with the loads',

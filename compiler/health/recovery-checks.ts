@@ -11,6 +11,7 @@ export const callsItselfLeader = (metrics: readonly MetricSample[]): boolean =>
 
 const TWO_LEADERS: HealthCheck<'fe'> = {
   name: 'two-leaders',
+  endangers: 'reads and writes',
   subject: 'fe',
   modes: 'both',
   healthyStateText: 'one leader',

@@ -558,7 +558,7 @@ describe('a BE that somebody stops', () => {
       2,
       expect.stringMatching(/^127\.0\.0\.183\/starrocks-be: D_STOPPED Somebody stopped it/m),
     ]);
-    expect(stdout).toContain('sandbox has 1 unhealthy node.');
+    expect(stdout).toMatch(/^sandbox .*the BE on 127\.0\.0\.183 is down\./);
     expect((await json('diagnose')).diagnoses).toMatchObject([{ node: '127.0.0.183/starrocks-be', code: 'D_STOPPED' }]);
   });
 

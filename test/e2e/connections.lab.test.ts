@@ -59,13 +59,13 @@ describeInLab('a client connection pool that leaks', () => {
     followers = cluster.hosts.filter(host => host !== leader);
     await fill(leader);
     expect(await allCommandsNameTheLimit()).toContain(
-      `all 3 FEs and 3 BEs run. No free connection: ${leader.address}.`,
+      `takes reads and writes, but the FE on ${leader.address} has no free connection.`,
     );
   });
 
   it('makes status, drift, diagnose and plan quote the connection limit when all FEs are full', async () => {
     await Promise.all(followers.map(fill));
-    expect(await allCommandsNameTheLimit()).toContain('all 3 FEs and 3 BEs run. No free connection: ');
+    expect(await allCommandsNameTheLimit()).toContain('may fail reads and writes: 3 of 3 FEs have no free connection');
   });
 
   it('does not prevent `restart` of a full FE, which frees its connections', async () => {

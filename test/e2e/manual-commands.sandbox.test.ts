@@ -50,11 +50,6 @@ async function paste(
 
 const sql = (statement: string) => query(sandbox.host(2).address, statement, { limitMs: 30_000 });
 
-async function deadNodes() {
-  const nodes = [...(await sql('SHOW FRONTENDS')), ...(await sql('SHOW BACKENDS'))];
-  return nodes.filter(node => node['Alive'] === 'false');
-}
-
 /** Returns the nodes that the commands have started again. */
 async function restartedBy(commands: string): Promise<string[]> {
   const nodes = sandbox.hosts.flatMap((host, index) =>
@@ -253,9 +248,6 @@ it('an update brings a missing page of the manual, and is committed', async () =
 
 it('the status fails while a machine is dead', async () => {
   await sandbox.host(0).kill();
-  // The leader lists a dead node as alive until it has missed several heartbeats.
-  await expect.poll(deadNodes, { timeout: 120_000 }).toHaveLength(2);
-
   expect(await paste(shBlock('dead-machine.md', 'status'), { exitCode: 1 })).toContain('2 of 3');
 });
 

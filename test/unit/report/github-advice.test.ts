@@ -10,7 +10,7 @@ import { jobSummary } from '#deploy/report/job-summary.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
 import { hostileReview, hostileTexts } from '../planner/review/hostile.ts';
 import { sides, three, yaml } from '../planner/review/sides.ts';
-import { hostile, report } from './sample.ts';
+import { HEALTHY, hostile, report } from './sample.ts';
 
 const REPOSITORY = 'https://github.com/acme/infra';
 const FORM = `[**repair**](${REPOSITORY}/actions/workflows/repair.yml)`;
@@ -82,7 +82,8 @@ describe('a BE that is down', () => {
   const drift = (...kinds: ('dead' | 'silent')[]) =>
     report({ mode: 'drift', outcome: 'differs', steps: [], findings: kinds.map(down) });
 
-  it('is one row of the issue, whose first line says that it does not work', () => {
+  it('is one row of the issue, whose first line is the verdict', () => {
+    const verdict = 'analytics takes reads and writes, but the BE on 10.0.0.2 is down.';
     const start = { title: 'start it', host: '10.0.0.2', service: 'starrocks-be', reason: 'it has exited' };
     const steps = [{ ...start, outcome: 'planned', started: null, ended: null } as const];
     const found = {
@@ -91,11 +92,12 @@ describe('a BE that is down', () => {
       headline: 'starts 1 BE',
       diagnoses: [{ node: '10.0.0.2/starrocks-be', code: 'D_STOPPED', seen: '', cause: '', todo: '' } as const],
       unhealthy_nodes: ['10.0.0.2/starrocks-be'],
+      assessment: { ...HEALTHY, state: 'degraded', verdict: [verdict], nodes: [] } as const,
     };
 
     const lines = driftIssue(found, null, NOW)?.body.split('\n') ?? [];
 
-    expect(lines[1]).toBe('analytics: 10.0.0.2/starrocks-be does not work.');
+    expect(lines[1]).toBe(verdict);
     expect(lines.filter(line => line.startsWith('| 10.0.0.2'))).toHaveLength(1);
   });
 

@@ -139,7 +139,8 @@ export class ModelledCluster {
     vi.spyOn(machines, 'holdCluster').mockReturnValue();
     vi.spyOn(machines, 'open').mockImplementation(async ({ address }) => {
       const lock = async () => ({ locked: true, machine: machineOf(fleet.world, address) });
-      return { lock, markDeploy: async () => undefined } as unknown as MachineSession;
+      const write = async () => undefined;
+      return { lock, markDeploy: write, writeOpenRuns: write } as unknown as MachineSession;
     });
     vi.spyOn(machines, 'run').mockImplementation(operation => {
       this.#clock.pass(1000);

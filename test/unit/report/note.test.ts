@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/base/error.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import { mergedProblemNotes, newNote, postponedChangeNotes } from '#deploy/report/note.ts';
+import { mergedFindingNotes, mergedProblemNotes, newNote, postponedChangeNotes } from '#deploy/report/note.ts';
 import {
   fitNotesToScreen,
   noteAsAlertBoxLine,
@@ -101,4 +101,12 @@ it('a short note does not take the place of a more important one that does not f
 it('an @ before a space is escaped in the collapsed problems of a job summary', () => {
   const problems = ['One.', 'Two.', 'Three.', 'At @ 0x7f.'].map(message => problemOn('10.0.0.1', message));
   expect(jobSummary(report({ outcome: 'failed', problems }))).toContain('At @<!-- --> 0x7f.');
+});
+
+it('a finding keeps its node although it lists the address of that machine for another reason', () => {
+  const found = 'on the blacklist of 10.0.0.1 and 10.0.0.2';
+  const finding = { kind: 'blacklisted', severity: 'error', expected: 'in use', found, hint: '' } as const;
+  expect(mergedFindingNotes([{ ...finding, node: '10.0.0.2/starrocks-be' }], 'analytics')).toMatchObject([
+    { places: ['10.0.0.2/starrocks-be'] },
+  ]);
 });

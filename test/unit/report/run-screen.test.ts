@@ -55,18 +55,18 @@ StarRocks survives the loss of any one machine.
 
 it("the status screen shows the cause of a machine's dead nodes once, and names the machine", () => {
   const text = shown('Docker stopped on one machine');
-  expect(text).toMatch(/^analytics: 2 of 3 FEs and 2 of 3 BEs run, none on 10\.0\.0\.13\.\n/);
+  expect(text).toMatch(/^analytics takes reads and writes, but the FE and the BE on 10\.0\.0\.13 are down\./);
   expect(text.match(/^✗ .*/gm)).toEqual([expect.stringMatching(/^✗ Docker cannot be used on 10\.0\.0\.13: /)]);
   expect(text).not.toContain('diagnose');
 });
 
 it('without an FE majority, the status screen counts unreachable machines and shows their state as unknown', () => {
   expect(shown('no majority')).toMatch(
-    /^analytics: no FE leads\. 1 of 3 FEs and 1 of 3 BEs answer, none on 10\.0\.0\.12–13\.\n/,
+    /^analytics may fail reads and writes: no FE shows a leader, .*\sdo not answer\. 1 of 3 FEs and 1 of 3 BEs answer\./s,
   );
   for (const host of ['12', '13'])
     expect(shown('no majority')).toMatch(new RegExp(`^10\\.0\\.0\\.${host} +unknown +unknown`, 'm'));
-  expect(shown('no majority')).toMatch(/^10\.0\.0\.11 +follower +1 .+no FE leads even now$/m);
+  expect(shown('no majority')).toMatch(/^10\.0\.0\.11 +follower +1 .+not known: no FE shows a leader$/m);
   expect(shown('no majority').match(/^✗ .*/gm)).toHaveLength(2);
   expect(shown('no majority')).not.toMatch(/^10\.0\.0\.1[23] +follower/m);
 });

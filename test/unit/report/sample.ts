@@ -1,5 +1,9 @@
+import { assessCluster } from '#deploy/features/look/assessment.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { cluster as surveyed } from '../features/look/seen.ts';
 import { transcript } from '../remote/starrocks/transcript.ts';
+
+export const HEALTHY = assessCluster(surveyed(3)).assessment;
 
 /** A deploy that changed one BE. */
 export const report = (changes: Partial<RunReport> = {}): RunReport => ({
@@ -8,6 +12,7 @@ export const report = (changes: Partial<RunReport> = {}): RunReport => ({
   cluster: 'analytics',
   version: '3.3.18',
   outcome: 'changed',
+  assessment: HEALTHY,
   commit: '4f2a9c1',
   run: 'https://example.org/runs/7',
   plan_digest: 'sha256:abc',
@@ -56,6 +61,7 @@ export const hostile = (text: string): RunReport => ({
   run: text,
   plan_digest: text,
   outcome: 'failed',
+  assessment: { ...HEALTHY, state: 'outage', verdict: [text, text], first_step: { hint: text, ways_out: [] } },
   hosts: [{ address: text, outcome: 'failed', why: text, services: [text] }],
   steps: [{ title: text, host: text, service: text, reason: text, outcome: 'failed', started: null, ended: null }],
   findings: [{ kind: 'dead', severity: 'error', node: text, expected: text, found: text, hint: text }],

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { timedOutAnswer } from '#deploy/planner/world/nodes/member-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { parseBackendRows } from '#deploy/remote/starrocks/session/rows.ts';
-import { machineStates } from '#deploy/report/machine-states.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
+import { cluster as surveyed } from '../features/look/seen.ts';
 import { cluster, deployed, emptyWorld, stopped } from '../planner/plan/worlds.ts';
 import { transcript } from '../remote/starrocks/transcript.ts';
 import { reportOf, unasked } from './days.ts';
@@ -33,8 +34,8 @@ describe('while one machine is off and the other FEs do not answer in time', () 
 
   it('status shows the FEs that the leader lists as alive as slow, not as down', () => {
     expect(status(slow, [OFF])).toMatchInlineSnapshot(`
-      "analytics: 2 of 3 FEs and 2 of 3 BEs run, none on 10.0.0.3. Slow to answer:
-      10.0.0.1–2.
+      "analytics may fail reads and writes: the FE and the BE on 10.0.0.3 are down, and
+      2 of 3 FEs are slow to answer. 2 of 3 FEs and 2 of 3 BEs run.
 
       MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
       10.0.0.1  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
@@ -57,8 +58,8 @@ describe('while one machine is off and the other FEs do not answer in time', () 
     expect(
       status({ ...slow, cluster: unknownWithReason("no FE returned the leader's rows") }, [OFF]),
     ).toMatchInlineSnapshot(`
-      "analytics: it is not known whether an FE leads. 0 of 3 FEs and 2 of 3 BEs
-      answer, none on 10.0.0.3.
+      "analytics may fail reads and writes: 3 of 3 FEs and 1 of 3 BEs do not answer. 0
+      of 3 FEs and 2 of 3 BEs answer.
 
       MACHINE   FE       BE       RELEASE  DISK  IF IT FAILS
       10.0.0.1  unknown  1        ?              not known: no FE answers
@@ -85,14 +86,7 @@ it('the use of a disk is unknown, not 0 %, until its BE has reported to the lead
   const backends = parseBackendRows(transcript('3.3/show-backends.tsv'));
   const [, , justAdded] = transcript('3.3/show-backends-just-added.tsv');
   const unreported = parseBackendRows([{ ...justAdded, IP: '10.88.0.99', Alive: 'true' }]);
-  const machines = machineStates({
-    has_leader: true,
-    frontends: [],
-    backends: [...backends, ...unreported],
-    compute_nodes: [],
-    tablets: NOT_READ,
-    table_replication: NOT_READ,
-  });
+  const { machines } = assessCluster(surveyed(0, { backends: [...backends, ...unreported] }, 0));
   expect(machines.map(({ disk_percent }) => disk_percent === null)).toEqual([false, false, false, true]);
 });
 
@@ -103,12 +97,13 @@ it('status fails for one slow node in an otherwise healthy cluster', () => {
   };
   expect(reportOf('status', desired, world).outcome).toBe('failed');
   expect(status(world)).toMatchInlineSnapshot(`
-    "analytics: all 3 FEs and 3 BEs run. Slow to answer: 10.0.0.2.
+    "analytics may fail reads and writes: the BE on 10.0.0.2 is slow to answer. All 3
+    FEs and 3 BEs run.
 
     MACHINE   FE        BE    RELEASE  DISK  IF IT FAILS
-    10.0.0.1  leader    1     3.3.18   41 %  about 60 s without a leader
+    10.0.0.1  leader    1     3.3.18   41 %  not known: a BE may be down
     10.0.0.2  follower  slow  3.3.18   41 %  nothing stops
-    10.0.0.3  follower  1     3.3.18   41 %  nothing stops
+    10.0.0.3  follower  1     3.3.18   41 %  not known: a BE may be down
 
     ✗ BE on 10.0.0.2: The node did not answer in time: it is busy, waits for a
       machine that is off, or hangs.
@@ -126,7 +121,8 @@ describe('after `stop`', () => {
   it('status diagnoses every node as stopped, and shows that cause once', () => {
     expect(report.diagnoses.map(({ code }) => code)).toEqual(Array(6).fill('D_STOPPED'));
     expect(status(world)).toMatchInlineSnapshot(`
-      "analytics: no FE leads. 0 of 3 FEs and 0 of 3 BEs run.
+      "analytics cannot take reads or writes: 3 of 3 FEs and 3 of 3 BEs are down. 0 of
+      3 FEs and 0 of 3 BEs run.
 
       MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
       10.0.0.1  down  down  ?              it is down already

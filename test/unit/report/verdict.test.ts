@@ -3,11 +3,10 @@ import { publishDriftIssue } from '#deploy/action/action.ts';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { driftRows } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import type { MachineState } from '#deploy/report/machine-table.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { durationText, hasChanges, runResultSentence } from '#deploy/report/verdict.ts';
 import { runAnnotations } from '#deploy/report/workflow-log.ts';
-import { report } from './sample.ts';
+import { HEALTHY, report } from './sample.ts';
 
 const hosts = (...outcomes: ('failed' | 'not-reached' | 'applied' | 'planned')[]) =>
   outcomes.map((outcome, at) => ({ address: `10.88.0.${at}`, outcome, why: '', services: [] }));
@@ -90,20 +89,15 @@ test('the result of `stop` warns that the next deploy starts the stopped nodes a
   );
 });
 
-test('the result of `start` counts the nodes as they answer, also while the leader still shows a stopped one alive', () => {
-  const machine = (address: string, alive: number): MachineState => ({
-    address,
-    fe: 'follower',
-    nodes: { kind: 'BE', count: 1, alive },
-    releases: [],
-    disk_percent: null,
-    if_it_fails: { severity: 'none', why: '' },
-  });
-  const after = (alive: number) =>
-    runResultSentence(
-      report({ mode: 'start', machines_after: [machine('10.88.0.11', 1), machine('10.88.0.12', alive)] }),
-    );
-  expect([after(1), after(0)]).toEqual([
+test("the result of `start` has the assessment's count of nodes, and not that of the leader's rows", () => {
+  const after = (running: number) => {
+    const nodes = [
+      { kind: 'FE', count: 2, running: 2, unknown: 0 },
+      { kind: 'BE', count: 2, running, unknown: 0 },
+    ] as const;
+    return runResultSentence(report({ mode: 'start', machines_after: [], assessment: { ...HEALTHY, nodes } }));
+  };
+  expect([after(2), after(1)]).toEqual([
     'analytics: start finished on 1 host. All 2 FEs and 2 BEs run.',
     'analytics: start finished on 1 host. 2 of 2 FEs and 1 of 2 BEs run.',
   ]);

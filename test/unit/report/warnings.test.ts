@@ -4,7 +4,7 @@ import { mergedFindingNotes, messageWithHostPrefix } from '#deploy/report/note.t
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { renderRunSummaryScreen, withoutWarningsOfPlan } from '#deploy/report/run-screen.ts';
-import { runHeadline } from '#deploy/report/verdict.ts';
+import { runResultSentence } from '#deploy/report/verdict.ts';
 import { becomes, cluster, deployed, stopped, tableWith, withTables } from '../planner/plan/worlds.ts';
 import { analyticsYaml, reportOf } from './days.ts';
 import { ModelledCluster } from './modelled-cluster.ts';
@@ -96,7 +96,7 @@ it('a refused stop reports the steps that were asked for, with their headline an
 
 it('the headline of one machine counts no node', () => {
   const one = cluster([{}], { default_replication_num: 1 });
-  expect(runHeadline(reportOf('status', one, deployed(one)))).toContain('The FE and the BE run.');
+  expect(runResultSentence(reportOf('status', one, deployed(one)))).toContain('The FE and the BE run.');
 });
 
 describe('the same finding on several nodes', () => {

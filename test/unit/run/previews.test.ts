@@ -8,10 +8,11 @@ import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { failsWorkflowJob, isPlanRefused, runResultSentence } from '#deploy/report/verdict.ts';
+import { commandResultSentence, failsWorkflowJob, isPlanRefused, runResultSentence } from '#deploy/report/verdict.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
+import { withStoppedUpgrade } from '../diagnose/assessment/stopped-upgrade.ts';
 import { allFull, atConnectionLimit } from '../planner/plan/full-frontends.ts';
 import {
   cluster,
@@ -126,13 +127,54 @@ describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('the command %s'
 });
 
 it.each([
-  [failing, 'analytics: all 3 FEs and 3 BEs run. The FE answers with an error: 10.0.0.2.', 'leader failing follower'],
-  [allFull(running), 'analytics: all 3 FEs and 3 BEs run. No free connection: 10.0.0.1–3.', 'full full full'],
-  [atConnectionLimit(running, '10.0.0.1', 'LEADER'), 'No free connection: 10.0.0.1.', 'full follower follower'],
+  [failing, 'but the FE on 10.0.0.2 answers with an error. All 3 FEs and 3 BEs run.', 'leader failing follower'],
+  [
+    allFull(running),
+    'may fail reads and writes: 3 of 3 FEs have no free connection. All 3 FEs and 3 BEs run.',
+    'full full full',
+  ],
+  [
+    atConnectionLimit(running, '10.0.0.1', 'LEADER'),
+    'but the FE on 10.0.0.1 has no free connection.',
+    'full follower follower',
+  ],
 ])('status counts FEs that answer with an error as running (%#)', async (world, sentence, states) => {
   const report = await run('status', world);
   expect(report.machines?.map(({ fe }) => fe).join(' ')).toBe(states);
   expect(runResultSentence({ ...report, outcome: 'failed' })).toContain(sentence);
+});
+
+describe('every command gives the same verdict', () => {
+  const MODES: readonly Verb[] = ['status', 'verify', 'drift', 'diagnose', 'plan'];
+  const runAll = async (world: World) => {
+    const reports: RunReport[] = [];
+    for (const mode of MODES) reports.push(await run(mode, world));
+    return reports;
+  };
+
+  it('after a killed upgrade, and none of them ends well', async () => {
+    const reports = await runAll(withStoppedUpgrade(three, running));
+    for (const report of reports)
+      expect(runResultSentence(report)).toMatch(
+        /^analytics.* The upgrade to 4\.1\.8 stopped at node 3 of 6\. Deploy to finish it/,
+      );
+    expect(reports.map(({ outcome }) => outcome)).toEqual(Array(MODES.length).fill('differs'));
+  });
+
+  it('while no BE runs', async () => {
+    const world = three.hosts.reduce((all, { address }) => stopped(all, address, 'starrocks-be'), running);
+    for (const report of await runAll(world))
+      expect(runResultSentence(report)).toMatch(/^analytics cannot take reads or writes: 3 of 3 BEs are down\./);
+  });
+
+  it('and the state in the JSON of `drift` tells a failure from a change that waits', async () => {
+    const [failure, change] = [await run('drift', crashing), await run('drift', running, { of: changed })];
+    expect([failure.outcome, change.outcome]).toEqual(['differs', 'differs']);
+    expect([failure.assessment?.state, change.assessment?.state]).toEqual([
+      'degraded',
+      expect.stringMatching(/^(healthy|warning)$/),
+    ]);
+  });
 });
 
 describe('a deploy limited to some hosts or to one service', () => {
@@ -140,7 +182,7 @@ describe('a deploy limited to some hosts or to one service', () => {
     'names a broken node outside its scope, and does not fail because of it (%#)',
     async limit => {
       const report = await run('deploy', crashing, { request: { ...everything, ...limit } });
-      expect([report.outcome, runResultSentence(report)]).toEqual([
+      expect([report.outcome, commandResultSentence(report)]).toEqual([
         'unchanged',
         `analytics: nothing to do on the chosen hosts. Left out, and not as declared: ${BE}.`,
       ]);
@@ -168,7 +210,7 @@ it('a plan says that the deploy will stop a BE that lost its data and then fail,
     be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: 'new' } },
   }));
   const report = await run('plan', emptied);
-  expect(runResultSentence(report)).toMatch(/^analytics: stops .*, and then fails on 10\.0\.0\.2: /);
+  expect(commandResultSentence(report)).toMatch(/^analytics: stops .*, and then fails on 10\.0\.0\.2: /);
   expect([report.outcome, failsWorkflowJob(report), isPlanRefused(report)]).toEqual(['refused', false, false]);
 });
 

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import type { MachineFailureImpact } from '#deploy/diagnose/assessment/next-failure.ts';
+import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
 import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
-import { impactIfMachineFails, membersByMachine } from '#deploy/report/machine-states.ts';
-import type { MachineFailureImpact } from '#deploy/report/machine-table.ts';
 import { tableWith } from '../../planner/plan/worlds.ts';
 import { backend, cluster, frontend } from './seen.ts';
 
 const losses = (seen: ClusterSurvey): string[] =>
-  membersByMachine(seen).map(machine => worded(impactIfMachineFails(machine, seen)));
+  assessCluster(seen).machines.map(({ if_it_fails }) => worded(if_it_fails));
 const worded = ({ severity, why }: MachineFailureImpact): string => `${severity}: ${why}`;
 
 const PAUSE = 'pause: about 60 s without a leader';
@@ -113,13 +113,14 @@ test.each<[string, ClusterSurvey, string[]]>([
   [
     'the last BE that runs is needed',
     { ...three, backends: [backend('10.0.0.11', { alive: false }), backend('10.0.0.13')] },
-    [PAUSE, NOTHING, 'outage: outage: no other BEs run'],
+    ['loads: writes fail even now', 'loads: writes fail even now', 'outage: outage: no other BEs run'],
   ],
   [
     'compute nodes hold no data: one must stay',
     {
       ...three,
       backends: [],
+      volume: knownValue(null),
       compute_nodes: ['10.0.0.21', '10.0.0.22'].map(host => ({
         ...newBackendRow(host, 9050, 'cn'),
         alive: host.endsWith('1'),

@@ -60,7 +60,7 @@ test('without an FE majority, the assessment shows an FE that does not answer as
 test('the assessment groups thirty similar machines into one line per kind', () => {
   const seen = cluster(30);
   const one = { ...seen, backends: seen.backends.map((row, at) => (at === 20 ? { ...row, alive: false } : row)) };
-  expect(shown(one).split('\n').slice(2, 12)).toMatchSnapshot();
+  expect(shown(one).split('\n').slice(0, 14)).toMatchSnapshot();
 });
 
 test('the assessment is at most 80 columns wide, and escapes control characters in table names', () => {

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { assessDeclaredCluster } from '#deploy/diagnose/assessment/assessment.ts';
 import { clusterFindings } from '#deploy/features/look/findings.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { parseTabletTotals } from '#deploy/remote/starrocks/tablets/statistic.ts';
-import { statesOfConfiguredMachines } from '#deploy/report/machine-states.ts';
 import { cluster as seen } from '../../features/look/seen.ts';
 import { cluster, deployed, withRows, withTabletTotals } from '../../planner/plan/worlds.ts';
 import { transcript } from './transcript.ts';
@@ -19,7 +20,7 @@ test("`status` counts only the unhealthy tablets outside StarRocks' own database
     ...rows,
     backends: rows.backends.map(row => ({ ...row, tablet_num: 110 })),
   }));
-  const [first] = statesOfConfiguredMachines(desired, world);
+  const [first] = assessDeclaredCluster(readOnlyView(desired, world)).machines;
   expect(first?.if_it_fails).toEqual({ severity: 'unknown', why: 'not known: 28 unhealthy tablets' });
 });
 

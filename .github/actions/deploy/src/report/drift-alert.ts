@@ -13,9 +13,10 @@ import {
   driftRows,
   keysHiddenByUnreadFacts,
 } from './drift-issue.ts';
-import { adviceAsMarkdown } from './github-advice.ts';
+import { adviceAsMarkdown, sentenceAsMarkdown } from './github-advice.ts';
 import { escapeMarkdown, workflowRunLink } from './markdown.ts';
 import type { RunReport } from './run-report.ts';
+import { verdictText } from './verdict.ts';
 
 /** Returns the rows of the drift issue that are failures. A warning is none, and neither is a change that awaits its deploy. */
 export function driftFailures(report: RunReport): DriftRow[] {
@@ -68,7 +69,9 @@ function alertComment(report: RunReport, news: readonly DriftRow[], operators: r
   const { cluster, run, diagnoses } = report;
   const withoutNextStep = (description: string) => description.replace(diagnoses[0]?.todo ?? '', '').trimEnd();
   const mentions = operators.filter(login => !isBotLogin(login)).map(login => `@${login}`);
+  const verdict = sentenceAsMarkdown(verdictText(report));
   return [
+    ...(verdict === '' ? [] : [verdict, '']),
     `**${escapeMarkdown(cluster)} has ${plural(news.length, 'new failure')}.** ${mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`}`,
     '',
     ...news

@@ -1,6 +1,7 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { groupBy } from '../base/group-by.ts';
+import { shortenText } from '../base/safe-text/visible.ts';
 import { type Deviation, isHealthTrouble, isUnreadFact } from '../planner/verify/deviation.ts';
 import { stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown, removeAddressFromText } from './addresses.ts';
@@ -20,6 +21,7 @@ import {
 import { colonSeparatedPrefix, type Note, noteFromDeviation, problemNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
 import { repairStep } from './summary-opening.ts';
+import { ownFindings } from './unfinished-notes.ts';
 import { driftResultSentence } from './verdict.ts';
 
 export const driftIssueHtmlMarker = (cluster: string): string => htmlCommentMarker('drift', cluster);
@@ -79,11 +81,32 @@ export function driftRows(report: RunReport): DriftRow[] {
     driftRow(problemNote(problem), `left for later: ${problem.code}`),
   );
   // A dead node on a machine in maintenance is only a warning, and no drift.
-  const drifting = report.findings.filter(({ kind, severity }) => kind !== 'dead' || severity === 'error');
+  const drifting = ownFindings(report).filter(({ kind, severity }) => kind !== 'dead' || severity === 'error');
   const findings = withOneFindingPerDownNode(drifting).map(findingRow);
-  const all = [...unreached, ...problems, ...steps, ...later, ...findings];
+  const all = [
+    ...outageRows(report),
+    ...unfinishedRows(report),
+    ...unreached,
+    ...problems,
+    ...steps,
+    ...later,
+    ...findings,
+  ];
   return [...new Map(all.map(drift => [`${drift.place} ${drift.description}`, drift])).values()];
 }
+
+/** An outage has a row of its own, so that it is announced also if it follows a failure that already was. */
+const outageRows = ({ assessment }: RunReport): DriftRow[] =>
+  assessment?.state === 'outage'
+    ? [{ place: 'cluster', description: assessment.verdict[0] ?? '', stableId: 'outage' }]
+    : [];
+
+const unfinishedRows = ({ assessment }: RunReport): DriftRow[] =>
+  (assessment?.unfinished ?? []).map(({ statement, origin, started }, index) => ({
+    place: 'cluster',
+    description: `${statement} ${origin} ${(index === 0 && assessment?.leftovers) || ''}`.trimEnd(),
+    stableId: `unfinished run of ${started}`,
+  }));
 
 export const driftKey = ({ place, stableId }: DriftRow): string => `${place} ${stableId}`.slice(0, 160);
 
@@ -189,10 +212,19 @@ export function driftIssue(
     ]),
   ];
   return {
-    title: `${report.cluster} ${['converged', 'failed'].includes(report.outcome) ? 'needs attention' : 'differs from cluster.yaml'}`,
+    title: issueTitle(report),
     body: markdownPage(sections, GITHUB_TEXT_LIMIT - ALERT_STATE_LENGTH, 'the job summary has all'),
   };
 }
+
+function issueTitle({ cluster, outcome, assessment }: RunReport): string {
+  const [verdict] = assessment?.verdict ?? [];
+  if (verdict !== undefined) return shortenText(verdict.replace(/\.$/, ''), MAX_TITLE_LENGTH);
+  return `${cluster} ${['converged', 'failed'].includes(outcome) ? 'needs attention' : 'differs from cluster.yaml'}`;
+}
+
+/** GitHub refuses a title of more than 256 characters. */
+const MAX_TITLE_LENGTH = 200;
 
 /** Returns the one step with which a person should begin, as markdown. */
 export function driftNextStep(report: RunReport): string {

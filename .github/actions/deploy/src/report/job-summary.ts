@@ -27,6 +27,7 @@ import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-re
 import { phaseTable } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { type JobPurpose, summaryOpening } from './summary-opening.ts';
+import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import { hostOutcomeCountsText, hostOutcomeText, isFailedOutcome, stepDurationText } from './verdict.ts';
 
 /**
@@ -48,6 +49,10 @@ export function jobSummary(
         : [`By ${escapeMarkdown(report.actor ?? 'somebody')}: ${escapeMarkdown(report.why)}`, ''],
     ),
     allOrNothingPageSection(0, report.authorization === undefined ? [] : [escapeMarkdown(report.authorization), '']),
+    allOrNothingPageSection(
+      1,
+      unfinishedRunNotes(report).flatMap(({ message, hint }) => [adviceAsMarkdown(`${message} ${hint}`.trimEnd()), '']),
+    ),
     ...(bad ? failureSections(report) : []),
     allOrNothingPageSection(
       1,
@@ -57,7 +62,7 @@ export function jobSummary(
     alertBox('WARNING', 3, report.dangers.map(sentenceAsMarkdown)),
     ...(bad
       ? []
-      : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(report.findings)]),
+      : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(ownFindings(report))]),
     ...logSections(report, limit),
     statementsSection(report),
     phaseTable(report.waves, report.steps),
@@ -249,6 +254,8 @@ const UNFOLDED_PROBLEMS = 3;
 /** Returns the first problems with cause, next action and log lines, and then the other problems, folded. */
 function failureSections(report: RunReport): PageSection[] {
   const all = mergeNotes(failureReasons(report));
+  if (all.length === 0 && (report.assessment?.verdict.length ?? 0) > 0) return [];
+
   const first = all.slice(0, UNFOLDED_PROBLEMS);
   const others = all.slice(UNFOLDED_PROBLEMS);
   const paragraphs = (note: Note) => noteAsParagraphs(note, causeOf(note, report.diagnoses));
@@ -278,9 +285,9 @@ function failureSections(report: RunReport): PageSection[] {
 }
 
 /** Returns why a run failed: its problems or, if it has none, the errors that the final check of the cluster found. */
-function failureReasons({ problems, findings }: RunReport): Note[] {
-  if (problems.length > 0) return problems.map(problemNote);
-  return findings
+function failureReasons(report: RunReport): Note[] {
+  if (report.problems.length > 0) return report.problems.map(problemNote);
+  return ownFindings(report)
     .filter(({ severity }) => severity === 'error')
     .map(finding => ({ ...noteFromDeviation(finding, 'The cluster'), code: 'E_VERIFY' }));
 }

@@ -1,66 +1,23 @@
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import type { Assessment } from '../diagnose/assessment/assessment.ts';
+import type { MachineState, NodeCount } from '../diagnose/assessment/machine-states.ts';
+import type { MachineFailureSeverity } from '../diagnose/assessment/next-failure.ts';
 import { addressRanges } from './addresses.ts';
 import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
 
-/**
- * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go
- * on, and loads into some tables fail. `pause`: the cluster elects a leader first. `unknown`: the cost is not known.
- */
-export type MachineFailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
-
-export interface MachineFailureImpact {
-  readonly severity: MachineFailureSeverity;
-  /** The text of the column IF IT FAILS, in about 35 characters unless it names a table. */
-  readonly why: string;
-}
-
-/**
- * The state of a node. One that did not answer in time is `slow` if the leader FE reports it as alive, and `unknown` if
- * there is no report from a leader. An FE that answers with an error runs: it is `full` if it has no free connection,
- * and `failing` with any other error.
- */
-export type ShownNodeState = 'up' | 'slow' | 'unknown' | 'full' | 'failing' | 'down';
-
-/** How many BEs, or how many CNs, one machine has, and how many of them run. */
-export interface NodeCount {
-  readonly kind: 'BE' | 'CN';
-  readonly count: number;
-  /** The number of running nodes, including slow ones. */
-  readonly alive: number;
-  /** The state of a node on this machine that did not answer in time; absent if all answered. */
-  readonly silent?: Extract<ShownNodeState, 'slow' | 'unknown'>;
-}
-
-/** Whether it is unknown if the cluster has a leader: no FE is known to run, but at least one FE did not answer. */
-export const isLeaderUnknown = (frontends: readonly (ShownNodeState | MachineState['fe'])[]): boolean =>
-  frontends.includes('unknown') && frontends.every(state => state === null || state === 'unknown' || state === 'down');
-
-export interface MachineState {
-  readonly address: string;
-  readonly fe: 'leader' | 'follower' | 'observer' | Exclude<ShownNodeState, 'up'> | null;
-  /** The count of the machine's BEs or, if it has none, of its CNs. */
-  readonly nodes: NodeCount | null;
-  /** The count of the machine's CNs, only if it has both BEs and CNs. */
-  readonly compute_nodes?: NodeCount;
-  /** The StarRocks releases that the machine's nodes run. There can be several during an upgrade. */
-  readonly releases: readonly string[];
-  /** The usage of the fullest disk among the machine's running BEs, in percent. */
-  readonly disk_percent: number | null;
-  readonly if_it_fails: MachineFailureImpact;
-  /** Set if cluster.yaml has the machine in maintenance. */
-  readonly maintenance?: true;
-}
-
 /** Returns the BEs and the CNs of a machine. */
-export const nodeCounts = ({ nodes, compute_nodes }: MachineState): NodeCount[] =>
+const nodeCounts = ({ nodes, compute_nodes }: MachineState): NodeCount[] =>
   [nodes, compute_nodes].flatMap(one => one ?? []);
-
-export const runsFrontend = ({ fe }: MachineState): boolean => fe !== null && fe !== 'down' && fe !== 'unknown';
 
 /** Whether no node of the machine is known to run. */
 export const isMachineDown = (machine: MachineState): boolean =>
-  !runsFrontend(machine) && nodeCounts(machine).every(({ alive }) => alive === 0);
+  [null, 'down', 'unknown'].includes(machine.fe) && nodeCounts(machine).every(({ alive }) => alive === 0);
+
+interface TableContent {
+  readonly machines?: readonly MachineState[];
+  readonly assessment?: Pick<Assessment, 'survives_any_loss'>;
+}
 
 const HEADER = ['MACHINE', 'FE', 'BE', 'RELEASE', 'DISK', 'IF IT FAILS'];
 
@@ -74,9 +31,11 @@ const EFFECT_STYLES: Readonly<Record<MachineFailureSeverity, TextStyle | null>> 
 
 /** Renders the table of machines. In a large cluster, machines in the same state share a line, to fit the screen. */
 export function machineTable(
-  machines: readonly MachineState[],
+  { machines = [], assessment }: TableContent,
   paint: (style: TextStyle, text: string) => string,
 ): string[] {
+  if (machines.length === 0) return [];
+
   const groups = groupBy(machines, ({ address, fe, nodes, compute_nodes, releases, if_it_fails, maintenance }) =>
     JSON.stringify([
       machines.length > MAX_UNGROUPED_MACHINES ? fe : address,
@@ -102,19 +61,11 @@ export function machineTable(
       const painted = (text: string) => (style === null ? text : paint(style, text));
       return [`${line(cells)}${painted(first.trimStart())}`, ...rest.map(painted)];
     }),
-    ...(survivesAnyLoss(machines) ? [paint('green', 'StarRocks survives the loss of any one machine.')] : []),
+    ...(assessment?.survives_any_loss === true
+      ? [paint('green', 'StarRocks survives the loss of any one machine.')]
+      : []),
   ];
 }
-
-/** Nodes that answer late or with an error allow no promise. */
-const survivesAnyLoss = (machines: readonly MachineState[]): boolean =>
-  machines.some(({ fe }) => fe === 'leader') &&
-  machines.every(
-    machine =>
-      ['none', 'pause'].includes(machine.if_it_fails.severity) &&
-      [null, 'leader', 'follower', 'observer', 'down'].includes(machine.fe) &&
-      nodeCounts(machine).every(({ silent }) => silent === undefined),
-  );
 
 /** The most characters of a host name that the table shows, because a name may be wider than the page. */
 const LONGEST_NAME = 26;
@@ -140,10 +91,11 @@ function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
 }
 
 /** Formats a machine's node count for the table, such as `1`, `1 CN`, `down`, `CN down`, `1 of 2` or `2, slow`. */
-function countText({ kind, count, alive, silent }: NodeCount, down: 'down' | 'off'): string {
+function countText({ kind, count, alive, silent, idle }: NodeCount, down: 'down' | 'off'): string {
   const unit = kind === 'CN' ? ' CN' : '';
-  if (count === 1 && (alive === 0 || silent !== undefined)) return `${unit} ${silent ?? down}`.trim();
-  return `${alive === count ? '' : `${alive} of `}${count}${unit}${silent === undefined ? '' : `, ${silent}`}`;
+  const trouble = silent ?? idle;
+  if (count === 1 && (alive === 0 || trouble !== undefined)) return `${unit} ${trouble ?? down}`.trim();
+  return `${alive === count ? '' : `${alive} of `}${count}${unit}${trouble === undefined ? '' : `, ${trouble}`}`;
 }
 
 /** Formats addresses as their first range and a count of the rest: `10.0.0.14–20 and 5 more`. */

@@ -1,3 +1,4 @@
+import { bracketIpv6 } from '#compiler/contract/address.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import type { Advice } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
@@ -99,19 +100,24 @@ export function splitNodeKey(place: string): { readonly host: string; readonly s
 export function mergedFindingNotes(findings: readonly Deviation[], cluster: string): Note[] {
   const all = findings.map(finding => {
     const note = noteFromDeviation(finding, cluster);
-    return { note, ...splitNodeKey(note.places[0] ?? '') };
+    const isSentence = finding.message !== undefined || finding.health !== undefined;
+    return { note, isSentence, ...splitNodeKey(note.places[0] ?? '') };
   });
   const groups = groupBy(all, ({ note: { severity, kind, message, hint }, host, service }) =>
     JSON.stringify([severity, kind, service, hint, keyWithoutHost(message, host)]),
   );
   return [...groups.values()].map(group => {
-    const [{ note, host, service }] = group;
+    const [{ note, isSentence, host, service }] = group;
     const places = [...new Set(group.map(one => one.host))];
-    const namesHost = indexOfAddress(note.message, host) >= 0;
+    // "expected …, found …" has no subject. Only an address with a port names its node, and others may be any machine's.
+    const namesHost = isSentence
+      ? indexOfAddress(note.message, host) >= 0
+      : note.message.includes(` ${bracketIpv6(host)}:`);
     if (places.length === 1 && !namesHost) return note;
-    // A message that names its machine also says FE or BE, but not which of several BEs.
+    // A sentence that names its machine also says FE or BE, but not which of several BEs.
     const label = namesHost && !/-\d+$/.test(service ?? '') ? null : service;
-    return avoidRepeatingHostInNote({ ...note, places, message: `${colonSeparatedPrefix(label)}${note.message}` });
+    const merged = { ...note, places, message: `${colonSeparatedPrefix(label)}${note.message}` };
+    return namesHost ? avoidRepeatingHostInNote(merged) : merged;
   });
 }
 

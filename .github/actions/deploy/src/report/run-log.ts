@@ -18,12 +18,15 @@ import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts'
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
+import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {
   hostOutcomeText,
   hostRemark,
   isFailedOutcome,
-  runHeadline,
+  reportsOnCluster,
+  runHeadlines,
   stepDurationText,
+  verdictText,
   warningsBesideHeadline,
 } from './verdict.ts';
 
@@ -52,7 +55,12 @@ export function renderRunAsPlainText(
 ): string {
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const logged = (notes: readonly Note[]) => notes.map(note => renderNoteForLog(note, colour));
+  const verdict = verdictText(report);
+  const asHeadline = (text: string): string =>
+    paint(isFailedOutcome(report.outcome) || verdict !== '' ? 'red' : 'green', escapeControlCharacters(text));
   const blocks = [
+    // A mail shows the beginning of this text, and a terminal its end.
+    verdict !== '' && reportsOnCluster(report.mode) ? [asHeadline(verdict)] : [],
     report.steps.map(step => {
       const time = stepDurationText(step);
       const outcome = paint(STEP_STYLES[step.outcome], padToWidth(step.outcome.replace('-', ' '), 9));
@@ -64,7 +72,7 @@ export function renderRunAsPlainText(
     report.timeline.length > 0 ? rowLines(report) : [],
     logged([...uncommittedNotes(report), ...warningsBesideHeadline(report).map(warningNote)]),
     hostLines(report, paint),
-    report.machines === undefined || report.machines.length === 0 ? [] : machineTable(report.machines, paint),
+    machineTable(report, paint),
     [
       nodeTable('frontends', report.frontends, room),
       nodeTable('backends', report.backends, room),
@@ -72,7 +80,7 @@ export function renderRunAsPlainText(
       mysqlTable(report.proxies ?? []),
       mysqlTable(report.tools ?? []),
     ].filter(table => table !== ''),
-    logged(findingNotes(report)),
+    logged([...unfinishedRunNotes(report), ...findingNotes(report)]),
     report.statements?.map(escapeControlCharacters) ?? [],
     logged(report.diagnoses.map(diagnosisNote)),
     logged(postponedChangeNotes(report.waiting)),
@@ -80,7 +88,7 @@ export function renderRunAsPlainText(
     report.advice.map(one => paint('dim', escapeControlCharacters(one))),
     [
       ...(report.interruption === undefined ? [] : [escapeControlCharacters(interruptionText(report.interruption))]),
-      paint(isFailedOutcome(report.outcome) ? 'red' : 'green', escapeControlCharacters(runHeadline(report))),
+      ...runHeadlines(report).map(asHeadline),
     ],
   ];
   return `${blocks
@@ -90,11 +98,12 @@ export function renderRunAsPlainText(
 }
 
 /** A diagnosis further down gives the advice for a node that does not answer. */
-function findingNotes({ findings, diagnoses, cluster }: RunReport): Note[] {
+function findingNotes(report: RunReport): Note[] {
+  const { diagnoses, cluster } = report;
   const isDiagnosed = ({ kind, node }: Deviation): boolean =>
     (kind === 'dead' || kind === 'silent') && diagnoses.some(one => one.node === node);
   return mergedFindingNotes(
-    findings.map(one => (isDiagnosed(one) ? { ...one, hint: '' } : one)),
+    ownFindings(report).map(one => (isDiagnosed(one) ? { ...one, hint: '' } : one)),
     cluster,
   );
 }

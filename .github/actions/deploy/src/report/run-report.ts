@@ -1,5 +1,7 @@
 import type { Problem } from '../base/error.ts';
 import type { Verb } from '../base/verbs.ts';
+import type { Assessment } from '../diagnose/assessment/assessment.ts';
+import type { MachineState } from '../diagnose/assessment/machine-states.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Approval } from '../planner/plan/approval.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
@@ -10,7 +12,6 @@ import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { ExpectedMemberChanges } from '../planner/world/nodes/member-rows.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { ItemResult } from './item-result.ts';
-import type { MachineState } from './machine-table.ts';
 
 /**
  * How a run ended. `converged`: a check found everything as declared. `unchanged`: a deploy had nothing to do, and
@@ -106,6 +107,8 @@ export interface RunReport {
   /** A token that limits a later deploy to the steps of this plan; null if nothing was planned. */
   readonly approval: Approval | null;
   readonly outcome: RunOutcome;
+  /** How the cluster was when the run last looked; absent if the run has not looked, or has lost sight of it. */
+  readonly assessment?: Omit<Assessment, 'machines'>;
   /** Set if a deploy would take the planned steps, and only then fail with the `problems`. */
   readonly partial?: true;
   /** The plan in one clause: `restarts 3 FEs (qe_max_connection 4096 → 4097)`; absent if there is nothing to do. */

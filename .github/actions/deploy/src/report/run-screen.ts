@@ -13,7 +13,7 @@ import { roughDuration } from '../planner/verify/time-span.ts';
 import type { StepAction } from '../planner/world/step.ts';
 import { addressRangeText } from './addresses.ts';
 import { briefInterruptionText } from './interruption-text.ts';
-import { type MachineState, machineTable } from './machine-table.ts';
+import { machineTable } from './machine-table.ts';
 import {
   avoidRepeatingHostInNote,
   diagnosisNote,
@@ -38,19 +38,21 @@ import {
   wrapWithHangingIndent,
 } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
-import { isFailedOutcome, isPlanRefused, runHeadline, warningsBesideHeadline } from './verdict.ts';
+import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
+import { isFailedOutcome, isPlanRefused, runHeadlines, warningsBesideHeadline } from './verdict.ts';
 
 /** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
 const SCREEN_LINES = 21;
 const MAX_PHASES = 6;
 
 interface ScreenContent {
-  readonly headline: string;
+  /** The paragraphs of the result. */
+  readonly headlines: readonly string[];
   /** The planned steps to list, grouped in waves; [] once any step has run. */
   readonly waves: readonly WaveReport[];
   /** Nobody says yes to a plan without all its warnings, so they may take more than one screen. */
   readonly isPlan: boolean;
-  readonly machines: readonly MachineState[];
+  readonly machineTable: readonly string[];
   /** The errors, warnings and notices to show, the most important first, because the last ones may not fit. */
   readonly notes: readonly Note[];
   /** The last line, which says where to find what the screen leaves out; '' for none. */
@@ -59,7 +61,7 @@ interface ScreenContent {
 
 /** Renders a run's report for an 80 × 24 terminal: the result, and the most important notes. */
 export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): string {
-  const { waves, steps, machines = [], statements } = report;
+  const { waves, steps, statements } = report;
   const hasRun = steps.some(({ started }) => started !== null);
   const isPlan = isOpenPlan(report);
   const plan = isPlan ? waves : [];
@@ -68,10 +70,10 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
   const stopsNodes = plan.some(({ impact }) => impact?.is_routine === true);
   const screen = renderScreen(
     {
-      headline: runHeadline(report),
+      headlines: runHeadlines(report),
       waves: plan,
       isPlan,
-      machines,
+      machineTable: machineTable(report, (style, text) => styledText(colour, style, text)),
       notes: runNotes(report, plan),
       whereToFindMore: stopsNodes ? '--details shows each step, and what one more failure would cost.' : '',
     },
@@ -110,10 +112,10 @@ export function renderReviewSummaryScreen({ clusterName, headline, ...review }: 
     ...effectNotes(waves),
   ];
   const page = {
-    headline: `${clusterName}: ${headline}.`,
+    headlines: [`${clusterName}: ${headline}.`],
     waves,
     isPlan: true,
-    machines: [],
+    machineTable: [],
     notes,
     whereToFindMore: '',
   };
@@ -182,7 +184,7 @@ const isUndeployedChange = ({ machines, waves }: RunReport, finding: Deviation):
     .some(step => ACTIONS_BY_DIFFERENCE[finding.kind]?.includes(step.action) && isAboutHostOf(finding)(step));
 
 function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
-  const { diagnoses, findings, headline, waiting = [], machines } = report;
+  const { diagnoses, headline, waiting = [], machines } = report;
   // Merge the diagnoses of several nodes only if their evidence (`detail`) is the same, apart from numbers.
   const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
   const diagnosed = new Set(diagnoses.map(({ node }) => splitNodeKey(node).host));
@@ -193,7 +195,7 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     machines?.every(({ fe }) => fe === null || fe === 'down') === true;
   const isLeaderExplained = isStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
   const deviations = mergedFindingNotes(
-    findings
+    ownFindings(report)
       .filter(({ node }) => node === null || !isDiagnosed(splitNodeKey(node).host))
       .filter(finding => !(isLeaderExplained && finding.kind === 'unknown') && !isUndeployedChange(report, finding)),
     'The cluster',
@@ -207,6 +209,11 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   return [
     ...uncommittedNotes(report),
     ...mergedProblemNotes(ofFailedSteps),
+    // The person has just watched the run that has stopped here.
+    ...(report.steps.some(({ started }) => started !== null) ? [] : unfinishedRunNotes(report)).map(note => ({
+      ...note,
+      detail: [],
+    })),
     ...causes.map(withNodesNamed),
     ...mergedProblemNotes(problems),
     ...deviationsOf('error'),
@@ -223,16 +230,17 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
 }
 
 function renderScreen(
-  { headline, waves, isPlan, machines, notes, whereToFindMore }: ScreenContent,
+  { headlines, waves, isPlan, machineTable: table, notes, whereToFindMore }: ScreenContent,
   style: TextStyle,
   colour: ColourMode,
 ): string {
   const paint = (one: TextStyle, text: string) => styledText(colour, one, text);
+  const paragraphs = headlines.with(-1, `${headlines.at(-1)}${durationSentence(waves)}`);
   // Limit the lines of the result, the plan and the machine table, so that none pushes the rest off the screen.
   const fixed = [
-    firstLines(4, wrapText(`${headline}${durationSentence(waves)}`, 0)).map(line => paint(style, line)),
+    paragraphs.flatMap(text => firstLines(4, wrapText(text, 0))).map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
-    machines.length === 0 ? [] : firstLines(12, machineTable(machines, paint)),
+    firstLines(12, table),
   ].filter(lines => lines.length > 0);
   const room = isPlan ? Number.POSITIVE_INFINITY : SCREEN_LINES - fixed.flat().length - fixed.length - 2;
   const rendered = notes.map(note => renderNoteForTerminal(note, colour));

@@ -1,13 +1,13 @@
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import type { HealthLevel } from '#compiler/health/health-check.ts';
 import type { Problem } from '../base/error.ts';
-import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { isHealthTrouble } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
-import { isLeaderUnknown, isMachineDown, nodeCounts, runsFrontend, type ShownNodeState } from './machine-table.ts';
+import { isMachineDown } from './machine-table.ts';
 import { affectedHostsText, noteFromDeviation, splitNodeKey } from './note.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport } from './run-report.ts';
 
@@ -61,36 +61,59 @@ export const hasChanges = (report: RunReport): boolean => {
 
 export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
 
-/** Returns the result of a run in a sentence or two, which is the headline of its reports. They list the reasons. */
-export const runHeadline = (report: RunReport): string =>
-  isFailedOutcome(report.outcome) ? outcomeSentence(report) : `${outcomeSentence(report)}${healthSentences(report)}`;
+/** Returns the assessment's sentences about the cluster's trouble; '' if it has none. */
+export const verdictText = ({ assessment }: RunReport): string => assessment?.verdict.join(' ') ?? '';
 
-/** Returns the headline with the first reason of a failure or a postponed change, for a place that shows no more. */
-export function runResultSentence(report: RunReport): string {
-  if (isFailedOutcome(report.outcome) && !onlyCountsNodes(report))
-    return `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
-  const [postponed] = report.outcome === 'differs' ? (report.waiting ?? []) : [];
-  return postponed === undefined ? runHeadline(report) : `${runHeadline(report)} ${postponed.message}`;
+/** Whether the command's result is how the cluster is, and not what the command has done or would do. */
+export const reportsOnCluster = (mode: Verb): boolean =>
+  VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
+
+const joinSentences = (...sentences: readonly string[]): string => sentences.filter(one => one !== '').join(' ');
+
+/** Whether the verdict is the command's result, so that no sentence of the command follows it. */
+export const isVerdictTheResult = (report: RunReport): boolean =>
+  verdictText(report) !== '' && reportsOnCluster(report.mode) && report.outcome !== 'locked';
+
+/** Returns the paragraphs with which the reports of a run begin: the verdict, and then the result of the command. */
+export function runHeadlines(report: RunReport): string[] {
+  const verdict = verdictText(report);
+  if (isVerdictTheResult(report)) {
+    // Beside a failure, the steps of a deploy are its repair and no changes that wait.
+    const waiting =
+      report.outcome === 'differs' && report.unhealthy_nodes === undefined && report.assessment?.state !== 'unfinished'
+        ? notDeployed(report)
+        : '';
+    return [joinSentences(verdict, capitalize(nodeCountText(report)), waiting)];
+  }
+
+  const result = `${outcomeSentence(report)}${isFailedOutcome(report.outcome) ? '' : healthSentences(report)}`;
+  return verdict === '' ? [result] : [verdict, result];
 }
+
+/** Returns the command's own result, with the first reason of a failure or a postponed change. */
+export function commandResultSentence(report: RunReport): string {
+  const result = runHeadlines(report).at(-1) ?? '';
+  if (isVerdictTheResult(report)) return result;
+  if (isFailedOutcome(report.outcome)) return `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
+
+  const [postponed] = report.outcome === 'differs' ? (report.waiting ?? []) : [];
+  return joinSentences(result, postponed?.message ?? '');
+}
+
+/** Returns the verdict and the command's result, for a place that shows no more. */
+export const runResultSentence = (report: RunReport): string =>
+  joinSentences(isVerdictTheResult(report) ? '' : verdictText(report), commandResultSentence(report));
 
 /** Returns the result of a drift check for GitHub. The headline of its plan alone would read as if a repair were under way. */
 export function driftResultSentence(report: RunReport): string {
-  const { cluster, outcome, headline, unhealthy_nodes: nodes } = report;
-  if (outcome !== 'differs') return runResultSentence(report);
-
-  if (nodes !== undefined)
-    return `${cluster}: ${abbreviateList(nodes, MAX_NAMED_HOSTS)} ${nodes.length === 1 ? 'does' : 'do'} not work.`;
-  if (headline === undefined) return runResultSentence(report);
+  const { cluster, outcome, headline } = report;
+  if (outcome !== 'differs' || headline === undefined || isVerdictTheResult(report)) return runResultSentence(report);
   return `${cluster} differs from cluster.yaml. The next deploy ${headline}.${postponedText(report)}`;
 }
 
 /** Returns the dangers, unless they are the headline. */
 export const warningsBesideHeadline = ({ mode, outcome, dangers }: RunReport): readonly string[] =>
   mode === 'unlock' && !isFailedOutcome(outcome) ? [] : dangers;
-
-/** If a read-only command finds nodes down, its headline only counts them. */
-const onlyCountsNodes = (report: RunReport): boolean =>
-  VERB_DESCRIPTIONS[report.mode].kind === 'observe' && !nodesOf(report).allRun;
 
 /** Names the health checks that have found something, each sentence with a blank before it; '' if there are none. */
 function healthSentences({ findings }: RunReport): string {
@@ -108,7 +131,7 @@ function healthSentences({ findings }: RunReport): string {
 function outcomeSentence(report: RunReport): string {
   const { cluster, outcome, mode, headline } = report;
   const others = othersDiffer(report);
-  const nodes = nodesOf(report);
+  const nodes = nodeCountText(report);
   const byHand = handVerdict(report);
   if (byHand !== null) return byHand;
   const changed = changedText(report);
@@ -116,16 +139,17 @@ function outcomeSentence(report: RunReport): string {
     case 'converged':
     case 'unchanged':
       return others === ''
-        ? `${cluster} is as declared. ${capitalize(nodes.text)}`
+        ? joinSentences(`${cluster} is as declared.`, capitalize(nodes))
         : `${cluster}: nothing to do on the chosen hosts. ${others}`;
     case 'changed':
       return others === ''
-        ? `${cluster} ${changed} and is as declared. ${capitalize(nodes.text)}`
+        ? joinSentences(`${cluster} ${changed} and is as declared.`, capitalize(nodes))
         : `${cluster} ${changed}${areChangedHostsDone(report) ? ', which are now as declared' : ''}. ${others}`;
     case 'differs': {
-      if (VERB_DESCRIPTIONS[mode].kind === 'observe')
-        return `${cluster}: ${nodes.text} ${notDeployed(report)}`.trimEnd();
+      if (VERB_DESCRIPTIONS[mode].kind === 'observe') return `${cluster}: ${joinSentences(nodes, notDeployed(report))}`;
       if (report.steps.some(step => step.outcome === 'done')) return `${cluster} ${changed}.${postponedText(report)}`;
+      if (headline === undefined && report.waiting === undefined && report.assessment?.unfinished[0] !== undefined)
+        return `${cluster}: a deploy has no step left, and only ends that run.`;
       const does = headline ?? (postponedText(report) === '' ? firstReason(report) : 'nothing can be done now');
       return `${cluster}: ${does.replace(/\.$/, '')}.${postponedText(report)}`;
     }
@@ -137,7 +161,7 @@ function outcomeSentence(report: RunReport): string {
       return `${cluster} was not checked: another run is changing it.`;
     case 'refused':
     case 'failed':
-      return onlyCountsNodes(report) ? `${cluster}: ${noLeaderText(report)}${nodes.text}` : `${failureTitle(report)}.`;
+      return `${failureTitle(report)}.`;
   }
 }
 
@@ -151,12 +175,6 @@ function changedText({ hosts, steps }: RunReport): string {
   return done.length === 0 ? 'changed' : `changed (${done.join('; ')})`;
 }
 
-function noLeaderText({ frontends, machines = [] }: RunReport): string {
-  // An FE without a free connection may lead.
-  if (frontends.length > 0 || machines.some(({ fe }) => fe === 'full')) return '';
-  return isLeaderUnknown(machines.map(({ fe }) => fe)) ? 'it is not known whether an FE leads. ' : 'no FE leads. ';
-}
-
 /** Returns the title of a failed run without the reason, such as `analytics: deploy failed on 10.88.0.12`. */
 export function failureTitle(report: RunReport): string {
   const { cluster, mode, outcome, problems, findings, headline } = report;
@@ -165,60 +183,35 @@ export function failureTitle(report: RunReport): string {
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
   if (outcome === 'refused')
     return `${cluster}: ${VERB_DESCRIPTIONS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
-  return `${cluster}: ${mode} failed${host === null ? '' : ` on ${host}`}`;
+  const where = host === null ? '' : ` on ${host}`;
+  // A command that has seen the cluster has not failed by finding a fault there.
+  if (reportsOnCluster(mode) && report.assessment !== undefined) return `${cluster} needs attention${where}`;
+  return `${cluster}: ${mode} failed${where}`;
 }
 
-/** Counts the running nodes, in a text such as `all 3 FEs and 3 BEs run.` or `2 of 3 FEs and 3 of 3 BEs run.` */
-function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunReport) {
-  const rows = (kind: string, all: RunReport['frontends']) => ({
-    kind,
-    all: all.length,
-    alive: all.filter(row => row['Alive'] !== 'false').length,
-  });
-  const own = (kind: 'BE' | 'CN') => {
-    const nodes = machines?.flatMap(nodeCounts).filter(one => one.kind === kind) ?? [];
-    const sum = (of: 'count' | 'alive') => nodes.reduce((total, one) => total + one[of], 0);
-    return { kind, all: sum('count'), alive: sum('alive') };
-  };
-  const fes = machines?.filter(({ fe }) => fe !== null) ?? [];
-  const kinds =
-    machines === undefined
-      ? [rows('FE', frontends), rows('BE', backends), rows('CN', compute_nodes)]
-      : [{ kind: 'FE', all: fes.length, alive: fes.filter(runsFrontend).length }, own('BE'), own('CN')];
-  const there = kinds.filter(({ all }) => all > 0);
-  const isWhole = there.every(({ all, alive }) => alive === all);
+/** Puts the assessment's tally into words, such as `all 3 FEs and 3 BEs run.` or `2 of 3 FEs and 3 of 3 BEs run.` */
+function nodeCountText({ assessment, machines_after, machines = machines_after ?? [] }: RunReport): string {
+  if (assessment?.state === 'not-deployed') return 'no node is deployed.';
+  const tallies = assessment?.nodes ?? [];
+  if (tallies.length === 0) return '';
+
+  const isWhole = tallies.every(({ count, running }) => running === count);
   // "All 1 FE" is no English.
-  const beginsWithSingle = there[0]?.all === 1;
-  const whole = (kind: string, all: number, at: number): string =>
-    beginsWithSingle && all === 1 ? `the ${kind}` : `${at === 0 || beginsWithSingle ? 'all ' : ''}${plural(all, kind)}`;
-  const texts = there.map(({ kind, all, alive }, at) =>
-    isWhole ? whole(kind, all, at) : `${alive} of ${plural(all, kind)}`,
-  );
-  if (texts.length === 0) return { allRun: true, text: 'no node is deployed.' };
-  const down = machines?.filter(isMachineDown).map(({ address }) => address) ?? [];
-  const where = down.length === 0 || down.length === machines?.length ? '' : `, none on ${addressRangeText(down)}`;
-  const all = texts.join(', ').replace(/, ([^,]*)$/, ' and $1');
-  const having = (state: ShownNodeState): string[] =>
-    machines
-      ?.filter(one => one.fe === state || nodeCounts(one).some(({ silent }) => silent === state))
-      .map(({ address }) => address) ?? [];
-  // If some nodes are in an unknown state, say "answer" instead of "run", because those nodes may be running too.
-  const verb = having('unknown').length > 0 ? 'answer' : 'run';
-  const troubles = TROUBLES.filter(([state]) => having(state).length > 0)
-    .map(([state, title]) => ` ${title}: ${addressRangeText(having(state))}.`)
-    .join('');
-  return {
-    allRun: isWhole && troubles === '',
-    text: `${all} ${verb}${isWhole && there.length === 1 && beginsWithSingle ? 's' : ''}${where}.${troubles}`,
-  };
-}
+  const beginsWithSingle = tallies[0]?.count === 1;
+  const texts = tallies.map(({ kind, count, running }, at) => {
+    if (!isWhole) return `${running} of ${plural(count, kind)}`;
+    if (beginsWithSingle && count === 1) return `the ${kind}`;
+    return `${at === 0 || beginsWithSingle ? 'all ' : ''}${plural(count, kind)}`;
+  });
 
-/** The states of nodes that run but do not serve well, with the words that introduce their machines. */
-const TROUBLES = [
-  ['slow', 'Slow to answer'],
-  ['full', 'No free connection'],
-  ['failing', 'The FE answers with an error'],
-] as const;
+  // Nodes in an unknown state may be running too.
+  const verb = tallies.some(({ unknown }) => unknown > 0) ? 'answer' : 'run';
+  const isSingular = isWhole && tallies.length === 1 && beginsWithSingle;
+  // A verdict has named the nodes that are down.
+  const down = assessment?.verdict.length === 0 ? machines.filter(isMachineDown).map(({ address }) => address) : [];
+  const where = down.length === 0 ? '' : `, none on ${addressRangeText(down)}`;
+  return `${joinWithAnd(texts)} ${verb}${isSingular ? 's' : ''}${where}.`;
+}
 
 /** Returns the sentence in which a read-only command, such as `status`, says how many changes are not deployed yet. */
 function notDeployed(report: RunReport): string {
@@ -276,7 +269,7 @@ function handVerdict(report: RunReport): string | null {
   if (isFailedOutcome(outcome)) return null;
   if (mode === 'diagnose') {
     return diagnoses.length === 0
-      ? `${cluster} ${findings.length === 0 ? 'is healthy' : 'has no unhealthy node'}.`
+      ? `${cluster} ${report.assessment?.state === 'healthy' && findings.length === 0 ? 'is healthy' : 'has no unhealthy node'}.`
       : unhealthyVerdict(report);
   }
   if (mode === 'logs') return `${plural(logs.length, 'log')} of ${cluster} read.`;
@@ -288,23 +281,16 @@ function handVerdict(report: RunReport): string | null {
   }
   if (!VERB_DESCRIPTIONS[mode].skipsClusterVerification) return null;
   if (outcome === 'converged')
-    return `${cluster}: nothing to ${mode}. ${VERB_DESCRIPTIONS[mode].sentenceIfIdle ?? stillUnhealthy(report)}`.trimEnd();
+    return `${cluster}: nothing to ${mode}. ${VERB_DESCRIPTIONS[mode].sentenceIfIdle ?? ''}`.trimEnd();
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
   const where = hosts.filter(host => host.outcome === 'applied').length;
   const { sentenceAfterChange = nodesAfterStart(report) } = VERB_DESCRIPTIONS[mode];
   return `${cluster}: ${mode} finished on ${plural(where, 'host')}. ${sentenceAfterChange}`.trimEnd();
 }
 
-const stillUnhealthy = ({ unhealthy_nodes }: RunReport): string =>
-  unhealthy_nodes === undefined ? '' : `Not working: ${abbreviateList(unhealthy_nodes, MAX_NAMED_HOSTS)}.`;
-
 /** Says which nodes run after a repair that has started some; '' after any other. */
-function nodesAfterStart(report: RunReport): string {
-  const { machines_after: machines = [] } = report;
-  if (machines.length === 0) return '';
-  const after = { ...report, machines };
-  return [noLeaderText(after), nodesOf(after).text].map(capitalize).join('');
-}
+const nodesAfterStart = (report: RunReport): string =>
+  report.machines_after === undefined ? '' : capitalize(nodeCountText(report));
 
 const drainingText = ({ findings: found }: RunReport): string =>
   found.flatMap(one => (one.kind === 'draining' ? [`${one.node}, ${one.found}`] : [])).join('; ');

@@ -6,6 +6,7 @@ import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import type { Assessment } from '../diagnose/assessment/assessment.ts';
 import { unhealthyNodes } from '../diagnose/evidence.ts';
 import { approvalForPlan } from '../planner/plan/approval.ts';
 import { withGeneralWayOut } from '../planner/plan/general-way-out.ts';
@@ -28,13 +29,13 @@ import { statementsToRaiseReplicas, tablesBelowDefaultReplicas } from '../planne
 import { failuresAmongPostponedChanges, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
-import { statesOfConfiguredMachines } from '../report/machine-states.ts';
 import { mergeSentencesAcrossHosts } from '../report/note.ts';
 import { toPlannedStepReport } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
 import { isUnreachedHostProblem } from '../report/verdict.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { hungNodeWarnings } from './hung-nodes.ts';
+import { assessRun, findingsWithLeftoversMarked, worsenedByAssessment } from './run-assessment.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import {
   approvableSecrets,
@@ -81,6 +82,7 @@ export function buildRunReport(
   const unhealthy = state.world === null ? [] : unhealthyNodeKeys(cluster, state.world);
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
   const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
+  const assessment = assessRun(options, state, unhealthy);
 
   return {
     format: 1,
@@ -97,12 +99,11 @@ export function buildRunReport(
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,
     approval: state.plan === null ? null : approvalForPlan(cluster, state.plan, secrets && approvableSecrets(secrets)),
-    outcome: outcomeOfRun(options, state),
+    outcome: worsenedByAssessment(outcomeOfRun(options, state), options, assessment),
+    ...(assessment !== null && assessmentFields(options, state, assessment)),
     ...(failsAfterSteps(state) && { partial: true }),
     ...(plan !== null && { headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; ') }),
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
-    ...(onlyObserves && state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world) }),
-    ...machinesAfterStart(options, state),
     ...(unhealthy.length > 0 && { unhealthy_nodes: unhealthy }),
     waves: waveReports(options, state),
     rows: steps.length === 0 ? null : memberChangesOfPlan(cluster, state),
@@ -110,7 +111,10 @@ export function buildRunReport(
     hosts: hostReports(options, machines, state),
     steps: [...stepReports(state), ...refusedSteps.map(step => stepReport(step, 'planned', null, null))],
     elsewhere: differingHostsOutsideRequest(options, state),
-    findings: [...state.findings, ...hungNodeWarnings(cluster, options.request, state.worldBefore)],
+    findings: [
+      ...(assessment === null ? state.findings : findingsWithLeftoversMarked(cluster, state)),
+      ...hungNodeWarnings(cluster, options.request, state.worldBefore),
+    ],
     ...(statements.length > 0 && { statements }),
     problems: withWayOut(problems),
     ...(waiting.length > 0 && { waiting: problems.length === 0 ? withWayOut(waiting) : waiting }),
@@ -151,10 +155,18 @@ export function buildRunReport(
 const unhealthyNodeKeys = (desired: ClusterJson, world: World): string[] =>
   unhealthyNodes(readOnlyView(desired, world)).flatMap(node => (wasNodeNeverDeployed(node) ? [] : node.key));
 
-function machinesAfterStart({ mode, desired }: ReportOptions, state: RunState): Pick<RunReport, 'machines_after'> {
-  const { startsServices, skipsClusterVerification } = VERB_DESCRIPTIONS[mode];
-  if (!startsServices || !skipsClusterVerification || state.records.length === 0 || state.world === null) return {};
-  return { machines_after: statesOfConfiguredMachines(desired.cluster, state.world) };
+function assessmentFields(
+  { mode }: ReportOptions,
+  { records }: RunState,
+  { machines, ...assessment }: Assessment,
+): Pick<RunReport, 'assessment' | 'machines' | 'machines_after'> {
+  const { kind, startsServices, skipsClusterVerification } = VERB_DESCRIPTIONS[mode];
+  const hasStartedUnverified = startsServices === true && skipsClusterVerification === true && records.length > 0;
+  return {
+    assessment,
+    ...(kind === 'observe' && { machines }),
+    ...(hasStartedUnverified && { machines_after: machines }),
+  };
 }
 
 /** A `stop` that is refused before its first step has no plan. Its report shows the stops that were asked for. */

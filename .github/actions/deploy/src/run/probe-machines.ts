@@ -21,12 +21,13 @@ import type { FetchedLog } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { stateAfterLostNetwork } from './lost-network.ts';
+import { readReplicasForAssessment } from './run-assessment.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { withOwnStopAsCause } from './unfinished-work.ts';
 
 /**
  * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
- * nothing has found errors.
+ * nothing has found errors. Also finds out which tables suffer from them.
  */
 export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
   const hasErrorFinding = () => state.findings.some(({ severity }) => severity === 'error');
@@ -35,6 +36,8 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
     Object.assign(state, stateAfterLostNetwork(state));
     return;
   }
+
+  await readReplicasForAssessment(options, machines, state);
 
   const hasFailed = state.problems.some(({ code }) => state.records.length > 0 || code === 'E_NOT_READY');
   const isUnhealthy = hasErrorFinding() && VERB_DESCRIPTIONS[options.mode].kind !== 'change';

@@ -2,19 +2,16 @@ import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { manualWay } from '#compiler/health/way-out.ts';
 import { compareReleases, RELEASE_SERIES, seriesOf, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
+import { type Assessment, assessFacts } from '../../diagnose/assessment/assessment.ts';
+import type { MachineState } from '../../diagnose/assessment/machine-states.ts';
 import { leaderRow } from '../../planner/world/nodes/member-rows.ts';
 import type { InventoryByAddress, RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import {
-  type ClusterMemberRow,
-  type ClusterMembers,
-  hostsByRelease,
-  machineStates,
-} from '../../report/machine-states.ts';
-import { type MachineState, machineTable, nodeCounts } from '../../report/machine-table.ts';
+import { machineTable } from '../../report/machine-table.ts';
 import { type Note, newNote } from '../../report/note.ts';
 import { renderNoteForTerminal } from '../../report/note-renderers.ts';
 import {
@@ -24,14 +21,17 @@ import {
   wrapText,
   wrapWithHangingIndent,
 } from '../../report/terminal-text.ts';
+import { assessmentFactsOfSurvey } from './facts-of-survey.ts';
 import { type AssessmentFinding, clusterFindings, sortFindingsBySeverity } from './findings.ts';
 import { machineFindings } from './machine-findings.ts';
+import { hostsByRelease } from './members-by-machine.ts';
 
 /** The result of the `look` command, which inspects a running cluster. It is printed as text or as JSON. */
 export interface ClusterAssessment {
   readonly asked: string;
   /** Releases that nodes run, the oldest first. */
   readonly releases: readonly string[];
+  readonly assessment: Omit<Assessment, 'machines'>;
   readonly machines: readonly MachineState[];
   readonly findings: readonly AssessmentFinding[];
   readonly next_release: readonly string[];
@@ -44,43 +44,23 @@ export interface ClusterAssessment {
  * Assesses the health of a running cluster from what StarRocks reports.
  * @param machines the facts read from each machine over SSH; empty if SSH was not used
  */
-export function assessCluster(rows: ClusterSurvey, machines: InventoryByAddress = {}): ClusterAssessment {
-  const seen = correctStaleRows(rows, machines);
+export function assessCluster(seen: ClusterSurvey, machines: InventoryByAddress = {}): ClusterAssessment {
+  const facts = assessmentFactsOfSurvey(seen, machines);
+  const { machines: machineStates, ...assessment } = assessFacts('The cluster', facts);
   const releases = [...hostsByRelease(seen).keys()].sort(compareReleases);
   const [oldest] = releases;
+  const findings = sortFindingsBySeverity([...clusterFindings(seen, facts), ...machineFindings(machines)]);
+  const hint = findings.find(({ level, todo }) => level === 'bad' && todo !== '')?.todo;
+
   return {
     asked: seen.answering_fe,
     releases,
-    machines: machineStates(seen),
-    findings: sortFindingsBySeverity([...clusterFindings(seen), ...machineFindings(machines)]),
+    assessment: { ...assessment, first_step: hint === undefined ? null : manualWay(hint) },
+    machines: machineStates,
+    findings,
     next_release: oldest === undefined ? [] : releaseAdvice(oldest),
     bring_over: containerMigrationSteps(seen, machines),
     unseen: blindSpots(seen, machines),
-  };
-}
-
-/**
- * Corrects which nodes are alive in a cluster without a leader, where SHOW FRONTENDS and SHOW BACKENDS still list dead
- * nodes as alive. An FE counts as alive only if it answers itself. A BE or CN counts as dead if neither its machine's
- * FE nor SSH answers.
- */
-function correctStaleRows(seen: ClusterSurvey, machines: InventoryByAddress): ClusterSurvey & ClusterMembers {
-  const { has_leader, fe_settings, frontends, backends, compute_nodes } = seen;
-  if (has_leader || Object.values(fe_settings).every(({ known }) => !known)) return seen;
-  const isSilent = (host: string): boolean => fe_settings[host]?.known === false;
-  const isGone = (host: string): boolean => isSilent(host) && machines[host]?.known === false;
-  const unansweringNodes = new Set<ClusterMemberRow>();
-  const silenced = <R extends ClusterMemberRow>(row: R): R => {
-    const shown = { ...row, alive: false };
-    if (row.alive) unansweringNodes.add(shown);
-    return shown;
-  };
-  return {
-    ...seen,
-    frontends: frontends.map(row => (isSilent(row.host) ? silenced(row) : row)),
-    backends: backends.map(row => (isGone(row.host) ? silenced(row) : row)),
-    compute_nodes: compute_nodes.map(row => (isGone(row.host) ? silenced(row) : row)),
-    unansweringNodes,
   };
 }
 
@@ -200,10 +180,11 @@ function stopCommand({ systemdUnit, starRocksHome, kind }: RunningNode): string 
 /** Renders the result of `look` for a terminal of 80 columns. */
 export function renderClusterAssessment(assessment: ClusterAssessment, colour: ColourMode): string {
   const { findings, next_release, bring_over, unseen } = assessment;
+  const { verdict } = assessment.assessment;
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const sections = [
-    wrapText(headline(assessment), 0),
-    machineTable(assessment.machines, paint),
+    [...(verdict.length === 0 ? [] : wrapText(verdict.join(' '), 0)), ...wrapText(headline(assessment), 0)],
+    machineTable(assessment, paint),
     findings.flatMap(finding => renderNoteForTerminal(findingNote(finding), colour)),
     next_release.length === 0 ? [] : [paint('bold', 'Releases'), ...next_release.flatMap(line => wrapText(line, 2))],
     bring_over.length === 0 ? [] : [paint('bold', 'From processes to containers'), ...bring_over.flatMap(numberedStep)],
@@ -217,13 +198,8 @@ export function renderClusterAssessment(assessment: ClusterAssessment, colour: C
     .join('\n\n')}\n`;
 }
 
-function headline({ asked, releases, machines, findings }: ClusterAssessment): string {
-  const count = (kind: 'BE' | 'CN') =>
-    machines.flatMap(nodeCounts).reduce((sum, nodes) => sum + (nodes.kind === kind ? nodes.count : 0), 0);
-  const nodes = [
-    plural(machines.filter(({ fe }) => fe !== null).length, 'FE'),
-    ...(['BE', 'CN'] as const).flatMap(kind => (count(kind) > 0 ? [plural(count(kind), kind)] : [])),
-  ];
+function headline({ asked, releases, assessment, findings }: ClusterAssessment): string {
+  const nodes = assessment.nodes.map(({ kind, count }) => plural(count, kind));
   const broken = findings.filter(({ level }) => level === 'bad').length;
   const state = broken === 0 ? 'all run' : plural(broken, 'problem');
   return `StarRocks ${releases.join(' and ')} at ${asked}: ${nodes.join(', ')}; ${state}.`;

@@ -13,8 +13,8 @@ import type { FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { InventoryByAddress, MachineInventory } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { hostsByRelease, membersByMachine } from '../../report/machine-states.ts';
 import { importedHostEntry } from './host-entry.ts';
+import { hostsByRelease, membersByMachine } from './members-by-machine.ts';
 
 /** The SSH user and port of all machines. */
 export interface SshUserAndPort {

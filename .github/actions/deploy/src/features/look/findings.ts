@@ -1,25 +1,17 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
-import type { FolderDisk, NodeFacts } from '#compiler/health/health-check.ts';
-import {
-  healthSettingReader,
-  type JudgedCheck,
-  judgeHealth,
-  judgeLoads,
-  judgeViews,
-  unreadNodeFacts,
-} from '#compiler/health/health-checks.ts';
+import { type JudgedCheck, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
-import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
-import { journalOf } from '../../planner/world/health/health-facts.ts';
-import { leaderRow, memberEndpoint } from '../../planner/world/nodes/member-rows.ts';
+import { type AssessmentFacts, allMembers, isKnownToRun } from '../../diagnose/assessment/members.ts';
+import { memberEndpoint } from '../../planner/world/nodes/member-rows.ts';
 import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
 import type { ClusterSurvey, SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { type ClusterMembers, hostsByRelease, memberState } from '../../report/machine-states.ts';
+import { assessmentFactsOfSurvey } from './facts-of-survey.ts';
+import { hostsByRelease } from './members-by-machine.ts';
+import { healthOfBackend, healthOfFrontends } from './survey-health.ts';
 
 /** A fault or a risk that `look` has found. */
 export interface AssessmentFinding {
@@ -51,12 +43,15 @@ export const sortFindingsBySeverity = (all: readonly AssessmentFinding[]): Asses
 ];
 
 /** Returns the faults and risks that can be found by querying StarRocks, without inspecting the machines. */
-export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): AssessmentFinding[] =>
+export const clusterFindings = (
+  seen: ClusterSurvey,
+  facts: AssessmentFacts = assessmentFactsOfSurvey(seen),
+): AssessmentFinding[] =>
   sortFindingsBySeverity([
-    ...nodeFindings(seen),
+    ...nodeFindings(seen, facts),
     ...quorumFindings(seen),
     ...tabletFindings(seen),
-    ...frontendHealth(seen),
+    ...healthOfFrontends(seen).flatMap(findingsOfHealthChecks),
     ...backendHealth(seen),
     ...replicaFindings(seen),
     ...(seen.stopped_loads?.known === true ? findingsOfHealthChecks(judgeLoads(seen.stopped_loads, [])) : []),
@@ -66,8 +61,7 @@ export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): Assessmen
     ...loginFindings(seen),
   ]);
 
-function nodeFindings(seen: ClusterMembers): AssessmentFinding[] {
-  const { has_leader, frontends, backends, compute_nodes } = seen;
+function nodeFindings({ has_leader, backends }: ClusterSurvey, facts: AssessmentFacts): AssessmentFinding[] {
   const leaderless = has_leader
     ? []
     : [
@@ -77,28 +71,20 @@ function nodeFindings(seen: ClusterMembers): AssessmentFinding[] {
           'Start the FEs that are down: more than half of the voting ones must run.',
         ),
       ];
-  const nodes = [
-    ...frontends.map(row => ({ ...row, state: memberState(row, seen), kind: 'FE', code: 'fe-down' })),
-    ...backends.map(row => ({ ...row, state: memberState(row, seen), kind: 'BE', code: 'be-down' })),
-    ...compute_nodes.map(row => ({
-      ...row,
-      state: memberState(row, seen),
-      kind: 'CN',
-      code: 'cn-down',
-      last_heartbeat: null,
-    })),
-  ];
   return [
     ...leaderless,
-    ...nodes
-      .filter(({ alive }) => !alive)
-      .map(({ state, kind, code, host, last_heartbeat, err_msg }) => {
-        if (state === 'unknown') return failureFinding(code, `The ${kind} on ${host} does not answer.`);
-        const since = last_heartbeat === null ? '' : `, last seen ${last_heartbeat} UTC`;
+    ...allMembers(facts)
+      .filter(member => !isKnownToRun(member))
+      .map(({ condition, kind, address, row }) => {
+        const code = `${kind.toLowerCase()}-down`;
+        if (condition === 'unknown' || row === null)
+          return failureFinding(code, `The ${kind} on ${address} does not answer.`);
+        const { last_heartbeat, err_msg } = row;
+        const since = last_heartbeat === null || kind === 'CN' ? '' : `, last seen ${last_heartbeat} UTC`;
         // Show the error message only for a BE or CN. An FE's is of no use: 3.3 says
         // `Cannot invoke "String.length()" because "s" is null`.
         const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;
-        return failureFinding(code, `The ${kind} on ${host} is down${since}${why}.`);
+        return failureFinding(code, `The ${kind} on ${address} is down${since}${why}.`);
       }),
     ...backends
       .filter(({ system_decommissioned }) => system_decommissioned)
@@ -143,55 +129,19 @@ export function findingsOfHealthChecks(found: readonly JudgedCheck[]): Assessmen
   ];
 }
 
-function frontendSettings({ fe_settings }: ClusterSurvey, host: string | undefined): SettingValues | undefined {
-  const settings = fe_settings[host ?? ''];
-  return settings?.known === true ? settings.value : undefined;
-}
-
-function frontendHealth(survey: ClusterSurvey): AssessmentFinding[] {
-  const leader = survey.has_leader ? leaderRow(survey.frontends) : undefined;
-  return survey.frontends.flatMap(row =>
-    findingsOfHealthChecks(
-      judgeHealth('fe', {
-        ...unreadNodeFacts(row.host),
-        runningSettingValue: healthSettingReader(
-          frontendSettings(survey, row.host),
-          frontendSettings(survey, leader?.host),
-        ),
-        journal: journalOf(row, leader),
-      }),
-    ),
-  );
-}
-
-function disksInBytes(shown: readonly Readonly<Record<'path' | 'free' | 'total', string>>[]): NodeFacts['disks'] {
-  const disks: FolderDisk[] = [];
-  for (const { path, free, total } of shown) {
-    const [free_bytes, total_bytes] = [parseStarRocksByteSize(free), parseStarRocksByteSize(total)];
-    if (free_bytes === null || !total_bytes) return unknownWithReason(`the leader shows no size for ${path}`);
-    disks.push({ path, free_bytes, total_bytes });
-  }
-  return knownValue(disks);
-}
-
 function backendHealth(survey: ClusterSurvey): AssessmentFinding[] {
-  const { frontends, backends, disks: seen, be_settings } = survey;
-  const ofLeader = frontendSettings(survey, leaderRow(frontends)?.host);
-  return backends.flatMap(({ id, host: address }): AssessmentFinding[] => {
-    const answer = seen[id];
-    if (answer?.known !== true) return [];
-    const broken = answer.value.filter(({ state }) => state !== 'ONLINE');
-    const disks = disksInBytes(answer.value.filter(({ state }) => state === 'ONLINE'));
-    const runningSettingValue = healthSettingReader(be_settings.known ? be_settings.value[id] : undefined, ofLeader);
+  return survey.backends.flatMap((row): AssessmentFinding[] => {
+    const answer = survey.disks[row.id];
+    const broken = answer?.known === true ? answer.value.filter(({ state }) => state !== 'ONLINE') : [];
     return [
       ...broken.map(({ path, state }) =>
         failureFinding(
           DISK_BROKEN.name,
-          `The disk ${path} of the BE on ${address} is ${state}.`,
+          `The disk ${path} of the BE on ${row.host} is ${state}.`,
           DISK_BROKEN.advice.hint,
         ),
       ),
-      ...findingsOfHealthChecks(judgeHealth('be', { ...unreadNodeFacts(address), runningSettingValue, disks })),
+      ...findingsOfHealthChecks(healthOfBackend(survey, row)),
     ];
   });
 }

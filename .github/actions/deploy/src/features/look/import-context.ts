@@ -6,7 +6,7 @@ import type {
   RunningNode,
 } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
-import type { MachineMembers } from '../../report/machine-states.ts';
+import type { MachineMembers } from './members-by-machine.ts';
 
 /** The facts about one machine from which its entry under `hosts` in cluster.yaml is made. */
 export interface HostImportContext {

@@ -53,6 +53,8 @@ export interface Deviation {
   readonly left_out?: true;
   /** Set if the cause is a node that is down while cluster.yaml has its host in maintenance. */
   readonly in_maintenance?: true;
+  /** Set if an unfinished run has left this, and finishing or reverting that run ends it. */
+  readonly leftover?: true;
   /** Only for a finding of a health check. `found` is then a whole sentence. */
   readonly health?: HealthLevel;
 }

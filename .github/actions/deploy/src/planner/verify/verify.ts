@@ -87,7 +87,7 @@ export function verifyCluster(
   const undeployed = new Set([...v.frontends, ...v.backends].filter(wasNodeNeverDeployed).map(({ key }) => key));
   const found = [
     ...clusterAsWhole(v, rows),
-    ...balanceHeld(desired, after),
+    ...heldBalanceDeviations(desired, after),
     ...blacklistDeviations(v),
     ...identities(own, after, rows),
     ...strandedFrontendDeviations(v),
@@ -198,7 +198,7 @@ function clusterAsWhole(v: ClusterView, rows: ClusterStatusRows): Deviation[] {
 }
 
 /** Reports tablet balancing that an interrupted release change has left off. A later run restores it. */
-function balanceHeld(desired: ClusterJson, after: World): Deviation[] {
+export function heldBalanceDeviations(desired: ClusterJson, after: World): Deviation[] {
   const noted = desired.hosts.filter(
     ({ address }) => findReachedMachine(after.hosts, address)?.fe.state.settings_before_upgrade != null,
   );

@@ -1,0 +1,193 @@
+import { ERROR_STATE } from '#compiler/health/cluster-checks.ts';
+import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
+import { leftoversText, type UnfinishedRun, unfinishedRunsOf } from '../../planner/verify/unfinished-runs.ts';
+import { heldBalanceDeviations } from '../../planner/verify/verify.ts';
+import { type ClusterView, wasNodeNeverDeployed } from '../../planner/world/cluster-view.ts';
+import { causesOfTrouble } from './causes.ts';
+import { type ClientEffects, clientEffectsOf, countUnhealthyUserTablets, isEndangered } from './client-effects.ts';
+import { assessmentFactsOf, otherClusterAt } from './facts-of-view.ts';
+import { type MachineState, machineStates } from './machine-states.ts';
+import { type AssessmentFacts, allMembers, isKnownToRun, type Member, tabletHolders } from './members.ts';
+import { type MachineFailureImpact, worstImpact } from './next-failure.ts';
+import { dependsOnPlaces } from './table-effects.ts';
+import { clientSentences, reserveSentences } from './verdict-text.ts';
+
+/** The state of the whole cluster, the worst first. A change that waits for its deploy does not alter it. */
+export type ClusterState =
+  /** Reads or writes are known to fail, at least for some tables. */
+  | 'outage'
+  /** Reads or writes may fail, or the cluster was not seen. */
+  | 'unknown'
+  /** A node or a health check has failed, and nothing shows that clients suffer. */
+  | 'degraded'
+  /** A run has stopped halfway, or is in progress. */
+  | 'unfinished'
+  /** A health check warns or had no data, or a node is down for its maintenance. */
+  | 'warning'
+  | 'healthy'
+  | 'not-deployed';
+
+/** How many nodes of one kind cluster.yaml declares, and what is known of them. The others are down. */
+export interface NodeTally {
+  readonly kind: Member['kind'];
+  readonly count: number;
+  readonly running: number;
+  readonly unknown: number;
+}
+
+/** The one answer to how a cluster is. Commands only print it. */
+export interface Assessment extends ClientEffects {
+  readonly state: ClusterState;
+  /** Sentences about the trouble, the effect on clients first; [] if there is none. */
+  readonly verdict: readonly string[];
+  readonly nodes: readonly NodeTally[];
+  readonly machines: readonly MachineState[];
+  /** The worst that the loss of one more machine would cost. */
+  readonly next_failure: MachineFailureImpact;
+  /** Whether any one machine may fail. That takes every node that is not down to be seen at work. */
+  readonly survives_any_loss: boolean;
+  /** The runs that have begun and not ended their work, newest first. */
+  readonly unfinished: readonly UnfinishedRun[];
+  /** One sentence about what these runs have left; null if they have left nothing. */
+  readonly leftovers: string | null;
+  /** The first thing to do; null if no trouble has advice. */
+  readonly first_step: Advice | null;
+}
+
+/** Advice for the troubles that a run has found, the most urgent first in each list. */
+interface KnownAdvice {
+  readonly ofDiagnoses: readonly Advice[];
+  readonly ofFindings: readonly Advice[];
+}
+
+/** Assesses a cluster of cluster.yaml. */
+export function assessDeclaredCluster(v: ClusterView, advice?: KnownAdvice): Assessment {
+  const facts = assessmentFactsOf(v);
+  const unfinished = unfinishedRunsOf(v);
+  const work = unfinished[0] ?? unrecordedReleaseChange(v);
+  const assessment =
+    allMembers(facts).length === 0 ? assessUnseenCluster(v, work) : assessFacts(v.desired.cluster, facts, work);
+
+  // The nodes that a living run has stopped need no repair.
+  const causes = unfinished[0]?.state === 'running' ? [] : (advice?.ofDiagnoses ?? []);
+  const [step] = [...causes, ...(work === null ? [] : [work]), ...(advice?.ofFindings ?? [])];
+  return {
+    ...assessment,
+    unfinished,
+    leftovers: leftoversText(v),
+    first_step: step === undefined ? null : { hint: step.hint, ways_out: step.ways_out },
+  };
+}
+
+type UnfinishedWork = Pick<UnfinishedRun, 'statement' | keyof Advice>;
+
+/** Runs of 0.10.0 and earlier wrote no record when they began, but the settings that they have saved give them away. */
+function unrecordedReleaseChange({ desired, world }: ClusterView): UnfinishedWork | null {
+  if (heldBalanceDeviations(desired, world).length === 0) return null;
+  return { statement: 'A change of the release has not finished.', ...way`${DEPLOY} to finish it.` };
+}
+
+/** @param cluster the subject of the verdict */
+export function assessFacts(cluster: string, facts: AssessmentFacts, work: UnfinishedWork | null = null): Assessment {
+  const clients = clientEffectsOf(facts);
+  const causes = causesOfTrouble(facts);
+  const machines = machineStates(facts, clients);
+  const nextFailure = worstImpact(machines.map(({ if_it_fails }) => if_it_fails));
+  const ownState = stateOf(facts, clients);
+  const isWell = ownState === 'healthy' || ownState === 'warning';
+  const state = isWell && work !== null ? 'unfinished' : ownState;
+
+  const reserve = state === 'degraded' ? reserveSentences(clients, nextFailure, facts.defaultReplicas) : [];
+  const ofClients = clientSentences(cluster, clients, causes);
+  const verdict = isWell
+    ? sentencesOfWorkAlone(ofClients[0] ?? `${cluster}:`, work)
+    : [...ofClients, ...sentencesOfWork(work), ...reserve];
+  const isEachNodeSeen = allMembers(facts).every(({ condition }) => condition === 'up' || condition === 'down');
+  return {
+    state,
+    verdict,
+    ...clients,
+    nodes: tallyNodes(facts),
+    machines,
+    next_failure: nextFailure,
+    survives_any_loss:
+      ['none', 'pause'].includes(nextFailure.severity) && isEachNodeSeen && clients.writes.answer === 'yes',
+    unfinished: [],
+    leftovers: null,
+    first_step: null,
+  };
+}
+
+const sentencesOfWork = (work: UnfinishedWork | null): string[] => (work === null ? [] : [work.statement, work.hint]);
+
+/** If the work is the only trouble, it belongs to the verdict's first part, which headings and titles show alone. */
+const sentencesOfWorkAlone = (opening: string, work: UnfinishedWork | null): string[] =>
+  work === null ? [] : [`${opening} ${work.statement}`, work.hint];
+
+function stateOf(facts: AssessmentFacts, { reads, writes }: ClientEffects): ClusterState {
+  if ([reads, writes].some(({ answer }) => answer === 'no' || answer === 'partly')) return 'outage';
+  if (isEndangered(reads) || isEndangered(writes)) return 'unknown';
+
+  const troubled = allMembers(facts).filter(({ condition }) => condition !== 'up');
+  const hasFailed =
+    troubled.some(({ isInMaintenance }) => !isInMaintenance) ||
+    facts.health.some(({ level }) => level === 'fail') ||
+    facts.proxies !== 'up';
+  if (hasFailed) return 'degraded';
+  return troubled.length > 0 || facts.health.length > 0 ? 'warning' : 'healthy';
+}
+
+function tallyNodes(facts: AssessmentFacts): NodeTally[] {
+  const declared = allMembers(facts).filter(({ isDeclared }) => isDeclared);
+  return (['FE', 'BE', 'CN'] as const).flatMap(kind => {
+    const nodes = declared.filter(member => member.kind === kind);
+    const unknown = nodes.filter(({ condition }) => condition === 'unknown').length;
+    return nodes.length === 0 ? [] : { kind, count: nodes.length, running: nodes.filter(isKnownToRun).length, unknown };
+  });
+}
+
+/** For a cluster of which no node was seen: it does not exist yet, or nobody could ask its machines. */
+function assessUnseenCluster(v: ClusterView, work: UnfinishedWork | null): Assessment {
+  const { frontends, desired } = v;
+  const [otherCluster] = frontends.flatMap(node => otherClusterAt(v, node) ?? []);
+  const isNew = otherCluster === undefined && frontends.some(wasNodeNeverDeployed);
+  const cause = otherCluster === undefined ? 'no FE was reached' : `its machines belong to the cluster ${otherCluster}`;
+  const ability = isNew
+    ? ({ answer: 'no', failing: 'all', at_risk: [] } as const)
+    : ({ answer: 'unknown', failing: [], at_risk: 'all' } as const);
+
+  return {
+    state: isNew ? 'not-deployed' : 'unknown',
+    verdict: isNew
+      ? sentencesOfWorkAlone(`${desired.cluster}:`, work)
+      : [`It is not known whether ${desired.cluster} takes reads and writes: ${cause}.`],
+    reads: ability,
+    writes: ability,
+    table_changes: { answer: ability.answer },
+    nodes: [],
+    machines: [],
+    next_failure: { severity: 'unknown', why: 'not known: no node was seen' },
+    survives_any_loss: false,
+    unfinished: [],
+    leftovers: null,
+    first_step: null,
+  };
+}
+
+/**
+ * Returns which tablets a run must still read for its assessment: the `unhealthy` ones, `all`, or null for none. A cluster
+ * without trouble needs none, and the places of healthy replicas matter only if the numbers leave a doubt.
+ */
+export function replicaDepthForAssessment(v: ClusterView): 'unhealthy' | 'all' | null {
+  const facts = assessmentFactsOf(v);
+  const { replicas, leader, isOnObjectStorage } = facts;
+  if (leader !== 'shown' || isOnObjectStorage) return null;
+  if (dependsOnPlaces(facts)) return replicas.known && replicas.value.healthy.known ? null : 'all';
+
+  const mayHaveFlaws =
+    tabletHolders(facts).some(({ condition }) => condition !== 'up') ||
+    countUnhealthyUserTablets(facts) > 0 ||
+    facts.health.some(({ check, level }) => check === ERROR_STATE && level === 'warn');
+  const lacksTablets = causesOfTrouble(facts).length > 0 && !facts.tabletTotals.known;
+  return !replicas.known && (mayHaveFlaws || lacksTablets) ? 'unhealthy' : null;
+}

@@ -1,0 +1,189 @@
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { DISK_FULL } from '#compiler/health/backend-checks.ts';
+import { proxyAndMonitoringDeviations } from '../../planner/verify/service-deviations.ts';
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+  wasNodeNeverDeployed,
+} from '../../planner/world/cluster-view.ts';
+import { type HealthFinding, healthFindingsOf } from '../../planner/world/health/cluster-health.ts';
+import {
+  blacklistEntriesForBackend,
+  blacklistOfFrontend,
+  frontendsWithUnknownBlacklist,
+} from '../../planner/world/nodes/blacklists.ts';
+import { isTimedOutAnswer } from '../../planner/world/nodes/member-rows.ts';
+import { isShownAlive } from '../../planner/world/nodes/member-state.ts';
+import {
+  isAnswering,
+  isDownOrDead,
+  isRunningWithLostData,
+  seemsToServe,
+} from '../../planner/world/nodes/node-state.ts';
+import { dataFoldersOf, servicePlacementsOf } from '../../planner/world/nodes/placement.ts';
+import { Quorum, quorumOf, type Voter } from '../../planner/world/nodes/quorum.ts';
+import { deployMarkerOfOtherCluster, undeclaredMembers } from '../../planner/world/nodes/unmatched-members.ts';
+import { errorAnswerOf, findNodeContainer } from '../../planner/world/world.ts';
+import {
+  type AssessmentFacts,
+  type BackendMember,
+  type FrontendMember,
+  memberOfBackendRow,
+  memberOfFrontendRow,
+  type NodeCondition,
+} from './members.ts';
+
+/** Returns the facts for the assessment of a cluster that cluster.yaml declares. */
+export function assessmentFactsOf(v: ClusterView): AssessmentFacts {
+  const { desired, world, rows } = v;
+  const health = healthFindingsOf(v);
+  const isAssessed = nodeSelector(v);
+  const undeclaredRows = undeclaredMembers(v).map(({ row }) => row);
+  const troubles = world.tablet_health?.troubles;
+
+  return {
+    leader: rows?.leader == null ? 'unseen' : 'shown',
+    frontends: [
+      ...[...v.frontends, ...v.leavingFrontends].filter(isAssessed).map(node => frontendMember(v, node)),
+      ...undeclaredRows.flatMap(row => ('role' in row ? { ...memberOfFrontendRow(row), isDeclared: false } : [])),
+    ],
+    backends: [
+      ...[...v.backends, ...v.leavingBackends].filter(isAssessed).map(node => backendMember(v, node, health)),
+      ...undeclaredRows.flatMap(row => ('role' in row ? [] : { ...memberOfBackendRow(row), isDeclared: false })),
+    ],
+    quorum: quorumNow(v, health),
+    isOnObjectStorage: desired.shared_data !== undefined,
+    defaultReplicas: desired.default_replication_num,
+    replicas: world.replicas,
+    table_replication: world.table_replication,
+    tabletTotals: world.tablet_health?.totals ?? NOT_READ,
+    unreadableTables: troubles?.known === true ? Object.keys(troubles.value.unreadable) : [],
+    hasUnreadBlacklist: frontendsWithUnknownBlacklist(world).length > 0,
+    health,
+    proxies: stateOfProxies(v),
+  };
+}
+
+/** Returns the name of the other cluster that has the node's machine; null if there is none. No run asks its nodes. */
+export const otherClusterAt = ({ desired }: ClusterView, { machine }: ClusterNode): string | null =>
+  machine === null ? null : (deployMarkerOfOtherCluster(machine, desired)?.cluster ?? null);
+
+/**
+ * Returns whether a node is a part of the cluster: the leader lists it, or it was deployed and has been asked. Without a
+ * leader's list, the nodes that nobody could ask count too, provided that another node proves that the cluster exists.
+ */
+function nodeSelector(v: ClusterView): (node: ClusterNode) => boolean {
+  const leaving = new Set<ClusterNode>([...v.leavingFrontends, ...v.leavingBackends]);
+  const wasAsked = (node: ClusterNode): boolean =>
+    otherClusterAt(v, node) === null &&
+    !wasNodeNeverDeployed(node) &&
+    (node.answersRequests !== null || isTimedOutAnswer(v.world.node_answers[node.key]));
+  const clusterExists = [...v.frontends, ...v.backends].some(wasAsked);
+
+  return node => {
+    if (v.rows !== null) return node.row !== null || (wasAsked(node) && !leaving.has(node));
+    return clusterExists && !wasNodeNeverDeployed(node);
+  };
+}
+
+function conditionOf(v: ClusterView, node: ClusterNode): NodeCondition {
+  const error = errorAnswerOf(v.world, node.key);
+  if (error !== null) return error.kind === 'connection-limit' ? 'full' : 'failing';
+  if (seemsToServe(node)) return 'up';
+  if (isRunningWithLostData(node)) return 'emptied';
+  if (isAnswering(node)) {
+    const mayHaveOtherRow = undeclaredMembers(v).some(({ candidateNodes }) => candidateNodes.includes(node));
+    return v.rows === null || mayHaveOtherRow ? 'up' : 'unused';
+  }
+
+  if (isDownOrDead(node) && otherClusterAt(v, node) === null) return 'down';
+  if (node.row === null) return 'unknown';
+  if (!isShownAlive(node.row)) return 'down';
+  // No run asks a machine in maintenance, so the leader is its only witness.
+  if (node.host.maintenance) return 'up';
+  return isTimedOutAnswer(v.world.node_answers[node.key]) ? 'slow' : 'unknown';
+}
+
+function frontendMember(v: ClusterView, node: FeNode): FrontendMember {
+  const { host, row, service } = node;
+  return {
+    kind: 'FE',
+    address: host.address,
+    condition: conditionOf(v, node),
+    isDeclared: true,
+    isInMaintenance: host.maintenance,
+    role: row?.role ?? (service.role === 'observer' ? 'OBSERVER' : 'FOLLOWER'),
+    row,
+  };
+}
+
+function backendMember(v: ClusterView, node: BeNode, health: readonly HealthFinding[]): BackendMember {
+  const { host, row, key, service } = node;
+  const condition = conditionOf(v, node);
+  const blacklistedBy = blacklistersOf(v, node);
+  const isFull = health.some(one => one.check === DISK_FULL && one.node === key && one.level === 'fail');
+  const affectedDisks = dataFoldersOf(service).length > 1 ? 'some' : 'all';
+
+  return {
+    kind: isComputeNode(node) ? 'CN' : 'BE',
+    address: host.address,
+    condition: condition === 'up' && blacklistedBy !== 'no FE' ? 'blacklisted' : condition,
+    isDeclared: true,
+    isInMaintenance: host.maintenance,
+    row,
+    blacklistedBy,
+    fullDisks: isFull ? affectedDisks : 'none',
+  };
+}
+
+function blacklistersOf({ world, frontends }: ClusterView, node: BeNode): BackendMember['blacklistedBy'] {
+  const listers = blacklistEntriesForBackend(world, node).map(({ frontendAddress }) => frontendAddress);
+  if (listers.length === 0) return 'no FE';
+
+  const isSeenToList = ({ host: { address } }: FeNode): boolean =>
+    listers.includes(address) && blacklistOfFrontend(world, address) !== null;
+  const mayServeClients = (frontend: FeNode): boolean => frontend.row !== null && !isDownOrDead(frontend);
+  return frontends.filter(mayServeClients).every(isSeenToList) ? 'every FE' : 'some FEs';
+}
+
+/**
+ * Returns who votes at this moment. The planner's quorum differs in two ways: it relies on no FE whose machine is unseen,
+ * and without a leader it counts who could vote after a start.
+ */
+function quorumNow(v: ClusterView, health: readonly HealthFinding[]): Quorum {
+  const { source, voters } = quorumOf(v);
+  const voteNow = ({ node, vote }: Voter): Voter['vote'] => {
+    if (node === null) {
+      if (source !== 'leader') return 'possible';
+      return vote === 'none' ? 'none' : 'serving';
+    }
+
+    const condition = conditionOf(v, node);
+    const hasStoppedJournal = health.some(
+      one => one.node === node.key && one.level === 'fail' && one.check.stopsJournal === true,
+    );
+    if (condition === 'down' || hasStoppedJournal) return 'none';
+    if (vote === 'fit') return vote;
+    return condition === 'up' || condition === 'full' ? 'serving' : 'possible';
+  };
+  return new Quorum(
+    source,
+    voters.map(voter => ({ ...voter, vote: voteNow(voter) })),
+  );
+}
+
+function stateOfProxies({ desired, world }: ClusterView): AssessmentFacts['proxies'] {
+  const proxies = servicePlacementsOf(desired.hosts).tools.filter(({ service }) => service.kind === 'haproxy');
+  const failures = proxyAndMonitoringDeviations(desired, world).filter(
+    ({ kind, severity }) => kind === 'silent' && severity === 'error',
+  );
+  // A proxy without a container may be a change that waits for its deploy.
+  const down = proxies.filter(
+    ({ key }) => findNodeContainer(world.hosts, key) !== undefined && failures.some(({ node }) => node === key),
+  );
+  if (down.length === 0) return 'up';
+  return down.length === proxies.length ? 'all down' : 'some down';
+}

@@ -1,0 +1,64 @@
+import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { DISK_FULL } from '#compiler/health/backend-checks.ts';
+import {
+  type AssessmentFacts,
+  type BackendMember,
+  type Member,
+  memberOfBackendRow,
+  memberOfFrontendRow,
+} from '../../diagnose/assessment/members.ts';
+import { isVoter } from '../../planner/world/nodes/member-rows.ts';
+import { Quorum } from '../../planner/world/nodes/quorum.ts';
+import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
+import type { InventoryByAddress } from '../../remote/machine/observation/inventory-types.ts';
+import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
+import { healthOfBackend, healthOfFrontends } from './survey-health.ts';
+
+/** StarRocks' default of `default_replication_num`. */
+const DEFAULT_REPLICAS = 3;
+
+/** Returns the facts for the assessment of a cluster that has no cluster.yaml. */
+export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: InventoryByAddress = {}): AssessmentFacts {
+  const { has_leader, fe_settings, tablets, table_replication } = survey;
+
+  // Without a leader, the rows still show dead nodes alive. An FE then counts only if it answers itself, and a BE or CN
+  // unless both its machine's FE and SSH are silent.
+  const areRowsStale = !has_leader && Object.values(fe_settings).some(({ known }) => known);
+  const isSilent = ({ kind, address }: Member): boolean =>
+    areRowsStale && fe_settings[address]?.known === false && (kind === 'FE' || machines[address]?.known === false);
+  const asItAnswers = <M extends Member>(member: M): M =>
+    member.condition === 'up' && isSilent(member) ? { ...member, condition: 'unknown' } : member;
+
+  const frontends = survey.frontends.map(memberOfFrontendRow).map(asItAnswers);
+  const voters = frontends.filter(({ row }) => row !== null && isVoter(row));
+  const [settings] = Object.values(fe_settings).flatMap(answer => (answer.known ? [answer.value] : []));
+
+  return {
+    leader: has_leader ? 'shown' : 'none',
+    frontends,
+    backends: [
+      ...survey.backends.map(row => backendMember(survey, row)),
+      ...survey.compute_nodes.map((row): BackendMember => ({ ...memberOfBackendRow(row), kind: 'CN' })),
+    ].map(asItAnswers),
+    quorum: new Quorum(
+      'leader',
+      voters.map(({ address, condition }) => ({ address, node: null, vote: condition === 'up' ? 'serving' : 'none' })),
+    ),
+    isOnObjectStorage: survey.volume !== undefined,
+    defaultReplicas: Number(settings?.['default_replication_num'] ?? DEFAULT_REPLICAS),
+    replicas: NOT_READ,
+    table_replication,
+    tabletTotals: mapKnown(tablets, totals => ({ unhealthy_internal: 0, inconsistent: 0, ...totals })),
+    unreadableTables: [],
+    hasUnreadBlacklist: false,
+    health: [...healthOfFrontends(survey).flat(), ...survey.backends.flatMap(row => healthOfBackend(survey, row))],
+    proxies: 'up',
+  };
+}
+
+function backendMember(survey: ClusterSurvey, row: BackendRow): BackendMember {
+  const disks = survey.disks[row.id];
+  const isFull = healthOfBackend(survey, row).some(({ check, level }) => check === DISK_FULL && level === 'fail');
+  const affectedDisks = disks?.known === true && disks.value.length === 1 ? 'all' : 'some';
+  return { ...memberOfBackendRow(row), fullDisks: isFull ? affectedDisks : 'none' };
+}

@@ -1,0 +1,242 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { assessDeclaredCluster, replicaDepthForAssessment } from '#deploy/diagnose/assessment/assessment.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import {
+  cluster,
+  deployed,
+  emptyWorld,
+  stopped,
+  tabletOn,
+  tableWith,
+  withBackends,
+  withBlacklists,
+  withFrontends,
+  withMachine,
+  withoutRoom,
+  withRows,
+  withTables,
+  withTablets,
+  withTabletTotals,
+} from '../../planner/plan/worlds.ts';
+import { unasked } from '../../report/days.ts';
+import { withStoppedUpgrade } from './stopped-upgrade.ts';
+
+const three = cluster([{}, {}, {}]);
+const five = cluster([{}, {}, {}, { fe: null }, { fe: null }]);
+const at = (host: number): string => `10.0.0.${host}`;
+
+/** A cluster as `status` sees it before it reads any replica. Each BE holds tablets of two tables. */
+function loaded(desired: ClusterJson): World {
+  const world = withRows(withBlacklists(desired, deployed(desired)), rows => ({
+    ...rows,
+    backends: rows.backends.map(row => ({ ...row, tablet_num: 10 })),
+  }));
+  const tables = [tableWith('shop.orders', 3), tableWith('shop.items', 3)];
+  return { ...withTabletTotals(withTables(world, ...tables)), replicas: NOT_READ };
+}
+
+const assess = (world: World, desired = three) => assessDeclaredCluster(readOnlyView(desired, world));
+const verdictOn = (world: World, desired = three): string => assess(world, desired).verdict.join(' ');
+const cellsOf = (world: World): string[] => assess(world).machines.map(({ if_it_fails }) => if_it_fails.why);
+
+const withoutService = (service: string, world: World, hosts: readonly number[]): World =>
+  hosts.reduce((before, host) => stopped(before, at(host), service), world);
+const withBackendsDown = (world: World, ...hosts: readonly number[]) => withoutService('starrocks-be', world, hosts);
+
+const unreached = (world: World, ...hosts: readonly number[]): World => ({
+  ...unasked(world, hosts.map(at)),
+  hosts: { ...world.hosts, ...Object.fromEntries(hosts.map(host => [at(host), unknownWithReason('EHOSTUNREACH')])) },
+});
+
+const blacklisted = (world: World, host: number, frontends = [1, 2, 3]): World =>
+  withBlacklistEntry(world, frontends.map(at), `${at(host)}:9050`, {
+    backend_id: `${at(host)}:9050`,
+    automatic: false,
+  });
+
+const healthy = loaded(three);
+
+it('a healthy cluster has no verdict, and survives the loss of any machine', () => {
+  expect(assess(healthy)).toMatchObject({
+    state: 'healthy',
+    verdict: [],
+    reads: { answer: 'yes' },
+    writes: { answer: 'yes' },
+    table_changes: { answer: 'yes' },
+    survives_any_loss: true,
+  });
+  expect(replicaDepthForAssessment(readOnlyView(three, healthy))).toBeNull();
+});
+
+describe('BEs that are down', () => {
+  it('one of three costs new tables and the reserve', () => {
+    expect(verdictOn(withBackendsDown(healthy, 3))).toBe(
+      'analytics takes reads and writes, but the BE on 10.0.0.3 is down. New tables with 3 replicas cannot be created. One more failure can stop the writes.',
+    );
+  });
+
+  it('two of three stop all writes, and no cell of the table says that nothing stops', () => {
+    const world = withBackendsDown(healthy, 2, 3);
+    expect(verdictOn(world)).toBe('analytics cannot take writes: 2 of 3 BEs are down. Reads work.');
+    expect(assess(world)).toMatchObject({ state: 'outage', writes: { answer: 'no' }, reads: { answer: 'yes' } });
+    expect(cellsOf(world)).toEqual(['outage: no other BEs run', 'writes fail even now', 'writes fail even now']);
+  });
+
+  it('two of three stop all writes before the leader has missed them', () => {
+    const world = [2, 3].reduce(
+      (all, host) => withBackends(all, at(host), { alive: true }),
+      withBackendsDown(healthy, 2, 3),
+    );
+    expect(verdictOn(world)).toBe('analytics cannot take writes: 2 of 3 BEs are down. Reads may fail too.');
+  });
+
+  it('two of five stop the writes into the tables that have a tablet on both', () => {
+    const world = withBackendsDown(loaded(five), 4, 5);
+    expect(verdictOn(world, five)).toBe('analytics may fail writes: 2 of 5 BEs are down. Reads work.');
+    expect(replicaDepthForAssessment(readOnlyView(five, world))).toBe('all');
+
+    const read = withTablets(world, tabletOn([3, 4, 5]), tabletOn([1, 2, 5], { tables: ['shop.items'] }));
+    expect(verdictOn(read, five)).toBe(
+      'analytics cannot take writes into shop.orders: 2 of 5 BEs are down. Reads work.',
+    );
+    expect(assess(read, five).writes).toEqual({ answer: 'partly', failing: ['shop.orders'], at_risk: [] });
+  });
+
+  it('one stops the reads of a table whose only replica it has', () => {
+    const tables = withTables(healthy, tableWith('shop.orders', 3), tableWith('shop.log', 1));
+    const single = tabletOn([3], { tables: ['shop.log'], wanted_replicas: 1 });
+    expect(verdictOn(withBackendsDown(withTablets(tables, tabletOn([1, 2, 3]), single), 3))).toBe(
+      'analytics cannot take writes into shop.log: the BE on 10.0.0.3 is down. Reads of shop.log fail too.',
+    );
+  });
+
+  it('one stops the writes into a tablet whose second replica lags', () => {
+    const world = withBackendsDown(healthy, 3);
+    expect(replicaDepthForAssessment(readOnlyView(three, world))).toBe('unhealthy');
+
+    const lagging = tabletOn([1, 3], { flawed_backend_ids: ['10.0.0.2:9050'] });
+    expect(assess(withTablets(world, lagging)).writes.failing).toEqual(['shop.orders']);
+  });
+});
+
+describe('a BE on blacklists', () => {
+  it('allows no promise', () => {
+    const { verdict, survives_any_loss } = assess(blacklisted(healthy, 2));
+    expect(verdict[0]).toBe('analytics takes reads and writes, but the BE on 10.0.0.2 is blacklisted.');
+    expect(survives_any_loss).toBe(false);
+  });
+
+  it('stops the writes beside a dead BE, for certain only if every FE lists it', () => {
+    const world = withBackendsDown(healthy, 3);
+    expect(assess(blacklisted(world, 2)).writes.answer).toBe('no');
+    expect(assess(blacklisted(world, 2, [1])).writes.answer).toBe('unknown');
+  });
+
+  it('may hide behind a list that could not be read', () => {
+    const world = withBackendsDown(healthy, 3);
+    const blacklists_by_fe = { ...world.blacklists_by_fe, [at(1)]: unknownWithReason('no answer') };
+    expect(assess({ ...world, blacklists_by_fe }).writes.answer).toBe('unknown');
+  });
+});
+
+it('a full disk stops the writes into the tables that have a replica there', () => {
+  const [path = ''] = three.hosts[1]?.be[0]?.folders.flatMap(({ use, host }) => (use === 'storage' ? host : [])) ?? [];
+  const world = withMachine(healthy, at(2), machine => ({
+    ...machine,
+    disks: [{ path, free_bytes: 1e9, total_bytes: 1e12, access: 'writable' }],
+  }));
+  expect(verdictOn(world)).toBe('analytics cannot take writes: the health check disk-full fails. Reads work.');
+});
+
+describe('the quorum', () => {
+  it('is lost although the last FE still calls itself the leader', () => {
+    const world = withFrontends(withoutService('starrocks-fe', healthy, [2, 3]), () => true, { alive: true });
+    expect(verdictOn(world)).toBe(
+      'analytics cannot take writes: the FEs have no quorum, and 2 of 3 FEs are down. Reads may fail too.',
+    );
+    expect(assess(world).machines.map(({ fe }) => fe)).toEqual(['no quorum', 'down', 'down']);
+    expect(cellsOf(world)).toEqual(Array(3).fill('no quorum even now'));
+  });
+
+  it('is lost if two FEs have no room for their journal', () => {
+    const world = [2, 3].reduce((all, host) => withoutRoom(three, all, at(host)), healthy);
+    expect(assess(world).writes.answer).toBe('no');
+  });
+
+  it('is lost without a leader only if the FEs are seen to be down', () => {
+    const leaderless = { ...healthy, cluster: unknownWithReason('no answer') };
+    expect(assess(withoutService('starrocks-fe', leaderless, [2, 3])).writes.answer).toBe('no');
+    expect(assess(unreached(leaderless, 2, 3)).writes.answer).toBe('unknown');
+  });
+});
+
+describe('not seen is neither down nor fine', () => {
+  it('a machine that the leader has not missed yet allows no promise', () => {
+    const world = unreached(healthy, 3);
+    expect(verdictOn(world)).toBe('analytics may fail reads and writes: the FE and the BE on 10.0.0.3 do not answer.');
+    expect(cellsOf(world)).toEqual([
+      'not known: an FE may be down',
+      'not known: an FE may be down',
+      'not known: no answer',
+    ]);
+    expect(assess(world).survives_any_loss).toBe(false);
+  });
+
+  it('nodes that answer, and that the leader confirms, run although their machines are unseen', () => {
+    const world = { ...unreached(healthy, 1, 2, 3), node_answers: healthy.node_answers };
+    expect(assess(world).nodes.map(({ running }) => running)).toEqual([3, 3]);
+    expect(assess(world).writes.answer).toBe('yes');
+  });
+
+  it('tablets that could not be read allow neither a yes nor an alarm', () => {
+    const late = unknownWithReason('no answer in time');
+    expect(assess({ ...healthy, tablet_health: { totals: late, troubles: late } })).toMatchObject({
+      state: 'warning',
+      writes: { answer: 'unknown' },
+      survives_any_loss: false,
+    });
+  });
+
+  it('the nodes of a renamed cluster are not asked, and so not called down', () => {
+    const unseen: World = {
+      ...[1, 2, 3].reduce(
+        (all, host) =>
+          withMachine(all, at(host), machine => ({ ...machine, containers: [], neighbour_cluster: 'old' })),
+        healthy,
+      ),
+      cluster: unknownWithReason('no FE to ask'),
+      node_answers: Object.fromEntries(Object.keys(healthy.node_answers).map(key => [key, knownValue(false)])),
+    };
+    expect(assess(unseen)).toMatchObject({
+      verdict: ['It is not known whether analytics takes reads and writes: its machines belong to the cluster old.'],
+      nodes: [],
+    });
+  });
+
+  it('a cluster before its first deploy has no trouble', () => {
+    expect(assess(emptyWorld(three))).toMatchObject({ state: 'not-deployed', verdict: [] });
+  });
+});
+
+describe('unfinished work', () => {
+  it('is a state of its own, and its advice is the first step', () => {
+    expect(assess(withStoppedUpgrade(three, healthy))).toMatchObject({
+      state: 'unfinished',
+      verdict: [
+        'analytics takes reads and writes. The upgrade to 4.1.8 stopped at node 3 of 6.',
+        'Deploy to finish it, or revert.',
+      ],
+      first_step: { hint: 'Deploy to finish it, or revert.' },
+    });
+  });
+
+  it('comes after the effect on clients', () => {
+    expect(verdictOn(withBackendsDown(withStoppedUpgrade(three, healthy), 2, 3))).toMatch(
+      /^analytics cannot take writes: .* The upgrade to 4\.1\.8 stopped at node 3 of 6\./,
+    );
+  });
+});
