@@ -12,18 +12,20 @@ import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts
 import type { NodeAnswer } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
 import { httpGet } from './nodes/node-http.ts';
-import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { FE_PROBE_SQL, FORWARD_TO_LEADER } from './probe-statements.ts';
 import type { SqlConnection } from './session/client.ts';
+import type { KeptSessions } from './session/kept-sessions.ts';
 import {
   authenticateAtFe,
   type FeConnectionSettings,
+  type FeLoginResult,
   isPasswordError,
   isRootWithoutPassword,
   logInToFe,
   type SqlAccount,
 } from './session/login.ts';
 import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc } from './session/rows.ts';
-import { type SessionSettings, withOwnVariables } from './session/session-variables.ts';
+import type { SessionSettings } from './session/session-variables.ts';
 import {
   bareStarRocksErrorText,
   errorMessageWithoutPeriod,
@@ -48,6 +50,8 @@ export interface NodeQueryOptions extends SqlAccount, SessionSettings, VolumeAnd
   readonly timeoutMs: number;
   /** Whether `observeCluster` tries root without a password, although the deploy user has logged in. */
   readonly triesRoot?: boolean;
+  /** The open sessions of this account. Without them, each question has a login of its own. */
+  readonly sessions?: KeptSessions | undefined;
 }
 
 export interface FeQueryOptions extends NodeQueryOptions {
@@ -69,8 +73,8 @@ export async function observeCluster(
   let refused: unknown = null;
   for (const fe of ask) {
     try {
-      const found = await withStreamsToNodePort(fe, query_port, options, connect =>
-        readClusterRows(fe, connect, options),
+      const found = await withFeSession(fe, { query_port, ...options }, session =>
+        readClusterRows(fe, session, { query_port, ...options }),
       );
       const rows = await confirmLeader(found, ask, { query_port, ...options });
       if (rows.leader !== null) return knownValue(rows);
@@ -131,14 +135,15 @@ async function disputesLeader(
   options: NodeQueryOptions,
 ): Promise<boolean> {
   let answers = false;
-  const look = async (connect: Connect) => {
-    const login = await authenticateAtFe({ connect, ...options });
+  const look = async ({ sql }: FeLoginResult) => {
     answers = true;
-    const sql = await withOwnVariables(login.sql, options);
     const frontends = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
     return frontends.length === 0 || leaderOf(frontends) !== leader;
   };
-  return withStreamsToNodePort(fe, port, options, look).catch(() => answers);
+  const onAuthenticated = () => {
+    answers = true;
+  };
+  return withFeSession(fe, { ...options, query_port: port, onAuthenticated }, look).catch(() => answers);
 }
 
 const leaderOf = (frontends: ClusterStatusRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
@@ -163,13 +168,15 @@ export async function probeNode(
   options: NodeQueryOptions,
 ): Promise<NodeAnswer> {
   try {
-    return knownValue(
-      await withStreamsToNodePort(ask, port, options, connect =>
-        kind in HEALTH_PATHS
-          ? answersHttp(connect, kind as keyof typeof HEALTH_PATHS, { host: ask.address, port })
-          : answersSql(connect, options),
-      ),
-    );
+    if (kind in HEALTH_PATHS) {
+      const place = { host: ask.address, port };
+      const look = (connect: Connect) => answersHttp(connect, kind as keyof typeof HEALTH_PATHS, place);
+      return knownValue(await withStreamsToNodePort(ask, port, options, look));
+    }
+
+    // A proxy chooses an FE for each new connection, so its sessions are not kept.
+    const sessions = kind === 'fe' ? options.sessions : undefined;
+    return knownValue(await answersSql(ask, { ...options, query_port: port, sessions }));
   } catch (error) {
     if (error instanceof SshRouteError)
       return unknownWithReason(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
@@ -202,15 +209,28 @@ export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQue
   return { connect, user, password, timeoutMs, session, volume };
 }
 
-/** Runs `work` over a new connection to one FE. @throws also if the FE does not answer everything within the limit */
+/** Runs `work` in a session of one FE. @throws also if the FE does not answer everything within the limit */
 export const withFeConnection = <T>(
   ask: MachineRoute,
-  { query_port, ...options }: FeQueryOptions,
+  options: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
-): Promise<T> =>
-  withStreamsToNodePort(ask, query_port, options, async connect =>
-    work((await logInToFe({ connect, ...options })).sql),
-  );
+): Promise<T> => withFeSession(ask, options, ({ sql }) => work(sql));
+
+async function withFeSession<T>(
+  fe: MachineRoute,
+  { query_port, sessions, ...options }: FeQueryOptions & Pick<FeConnectionSettings, 'onAuthenticated'>,
+  work: (session: FeLoginResult) => Promise<T>,
+): Promise<T> {
+  if (sessions === undefined)
+    return withStreamsToNodePort(fe, query_port, options, connect => logInToFe({ connect, ...options }).then(work));
+
+  const over = new AbortController();
+  return withStreamsToNodePort(fe, query_port, options, async (connect, keepStreams) => {
+    const session = await sessions.lend(fe.address, { connect, ...options }, over.signal);
+    keepStreams();
+    return work(session);
+  }).finally(() => over.abort());
+}
 
 /** Like `withFeConnection`, but returns null instead of an error. */
 export const queryFeOrNull = <T>(
@@ -219,7 +239,7 @@ export const queryFeOrNull = <T>(
   work: (sql: SqlConnection) => Promise<T>,
 ): Promise<T | null> => withFeConnection(ask, options, work).catch(() => null);
 
-/** Runs `work` over a new connection to one FE. If that fails, returns an `unknown` value with the reason. */
+/** Like `withFeConnection`. If that fails, returns an `unknown` value with the reason. */
 export const queryFeOrFailureReason = <T>(
   ask: MachineRoute,
   options: FeQueryOptions,
@@ -234,13 +254,13 @@ type Connect = () => Promise<Duplex>;
 
 /**
  * Runs `look` with a function that opens TCP streams to a node's port through SSH. Enforces the time limit, and closes
- * all these streams afterwards, even one that finishes opening later.
+ * all these streams afterwards, even one that finishes opening later. `keepStreams` exempts those opened so far.
  */
 export async function withStreamsToNodePort<T>(
   { address, forward }: MachineRoute,
   port: number,
   { timeoutMs }: Pick<NodeQueryOptions, 'timeoutMs'>,
-  look: (connect: Connect) => Promise<T>,
+  look: (connect: Connect, keepStreams: () => void) => Promise<T>,
 ): Promise<T> {
   const streams: Duplex[] = [];
   let over = false;
@@ -256,9 +276,10 @@ export async function withStreamsToNodePort<T>(
     streams.push(stream);
     return stream;
   };
+  const keepStreams = (): void => void streams.splice(0);
   const timeoutError = () => new SqlFailure('timeout', `no answer within ${timeoutMs / 1000} s`);
   try {
-    return await withDeadline(look(connect), { limitMs: timeoutMs, timeoutError });
+    return await withDeadline(look(connect, keepStreams), { limitMs: timeoutMs, timeoutError });
   } finally {
     over = true;
     for (const stream of streams) stream.destroy();
@@ -266,11 +287,11 @@ export async function withStreamsToNodePort<T>(
 }
 
 async function readClusterRows(
-  { address: asked, clock_skew_ms }: MachineRoute,
-  connect: Connect,
-  options: NodeQueryOptions,
+  fe: MachineRoute,
+  session: FeLoginResult,
+  options: FeQueryOptions,
 ): Promise<ClusterStatusRows> {
-  const session = await logInToFe({ connect, ...options });
+  const { address: asked, clock_skew_ms } = fe;
   const { sql, deploy_user_missing } = session;
   const isDeployUser = options.user !== ROOT_USER && !deploy_user_missing;
   if (isDeployUser) await checkDeployRights(sql, options.user);
@@ -293,7 +314,9 @@ async function readClusterRows(
     has_tablets,
     root_lacks_password:
       isDeployUser && options.triesRoot
-        ? await isRootWithoutPassword({ connect, ...options })
+        ? await withStreamsToNodePort(fe, options.query_port, options, connect =>
+            isRootWithoutPassword({ connect, ...options }),
+          )
         : session.root_lacks_password,
     deploy_user_missing,
     ...(await readVolumeAndGlobalVariables(session, options)),
@@ -319,10 +342,19 @@ async function countsAnyTablet(
   );
 }
 
-async function answersSql(connect: Connect, options: NodeQueryOptions): Promise<boolean> {
+async function answersSql(ask: MachineRoute, options: FeQueryOptions): Promise<boolean> {
+  let hasLoggedIn = false;
+  const onAuthenticated = () => {
+    hasLoggedIn = true;
+  };
+  const logIn = (connect: Connect) => authenticateAtFe({ connect, ...options });
+
   try {
-    const { sql } = await logInToFe({ connect, ...options });
-    return (await sql.query('SELECT 1')).length === 1;
+    return await withFeSession(ask, { ...options, onAuthenticated }, async ({ sql }) => {
+      // A kept session does not show whether the FE accepts new clients.
+      if (!hasLoggedIn) await withStreamsToNodePort(ask, options.query_port, options, logIn);
+      return (await sql.query(FE_PROBE_SQL)).length === 1;
+    });
   } catch (error) {
     // An FE that refuses a password is up.
     if (isPasswordError(error)) return true;

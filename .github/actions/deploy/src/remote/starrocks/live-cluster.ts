@@ -40,6 +40,11 @@ export class LiveCluster {
     return this.#access.frontends();
   }
 
+  /** Call this before the FE on this machine stops, because it waits for its clients. */
+  closeSessionsAt(address: string): void {
+    this.#access.sessions.closeAt(address);
+  }
+
   /** Reads the cluster's members, as `LiveMembers.readRows` does. */
   readRows(before: Parameters<LiveMembers['readRows']>[0]): ReturnType<LiveMembers['readRows']> {
     return this.members.readRows(before);

@@ -7,7 +7,7 @@ import { isAtConnectionLimit, isNodeResponding, nodeKey, type World } from '../.
 import { type FeQueryOptions, type MachineRoute, queryFeOrFailureReason, sqlAccessToFe } from '../cluster-state.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { FeChoice } from '../session/fe-choice.ts';
-import { logInToFe } from '../session/login.ts';
+import { KeptSessions } from '../session/kept-sessions.ts';
 import { ANSWERED_BY_LEADER } from '../session/session-variables.ts';
 import { errorMessageWithoutPeriod, SqlFailure } from '../session/sql-failure.ts';
 import { type LeaderConnections, withLeaderConnections } from '../tablets/each-table.ts';
@@ -29,11 +29,12 @@ export class ClusterAccess {
   readonly routes: ClusterRoutes;
   readonly options: AccessOptions;
   readonly roster: FrontendRoster;
+  readonly sessions = new KeptSessions();
 
   constructor(desired: ClusterJson, routes: ClusterRoutes, options: AccessOptions) {
     this.desired = desired;
     this.routes = routes;
-    this.options = options;
+    this.options = { ...options, sessions: this.sessions };
     this.roster = new FrontendRoster(desired);
   }
 
@@ -76,8 +77,9 @@ export class ClusterAccess {
     if (ask === undefined) return unknownWithReason('no FE was reached');
     const timeoutMs = this.options.timeoutMs * limitFactor;
     const access = sqlAccessToFe(ask, { ...this.options, timeoutMs, session: ANSWERED_BY_LEADER });
+    const open = async () => (await this.sessions.lend(ask.address, access)).sql;
     try {
-      return knownValue(await withLeaderConnections(async () => (await logInToFe(access)).sql, work));
+      return knownValue(await withLeaderConnections(open, work));
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
       const isLate = error instanceof SqlFailure && error.kind === 'timeout';

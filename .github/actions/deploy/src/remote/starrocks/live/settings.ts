@@ -8,9 +8,8 @@ import { queryFeOrFailureReason, queryFeOrNull } from '../cluster-state.ts';
 import {
   readBeSettings,
   readFeSettings,
-  readLeaderWritesImages,
   readMutableBeSettings,
-  readUpgradeSettings,
+  readReleaseChangeSettings,
 } from '../settings/read-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
@@ -50,8 +49,7 @@ export class LiveSettings {
       asks.map(ask =>
         queryFeOrNull(ask, this.#access.options, async sql => ({
           address: ask.address,
-          overrides: await readUpgradeSettings(sql),
-          leaderWritesImages: await readLeaderWritesImages(sql),
+          ...(await readReleaseChangeSettings(sql)),
         })),
       ),
     );

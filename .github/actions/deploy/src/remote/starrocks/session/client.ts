@@ -29,6 +29,8 @@ export interface SqlConnection {
   query(sql: string): Promise<SqlRow[]>;
   /** Like `query` for each statement, in one round trip and one time limit. The first error fails them all. */
   readonly queryTogether?: (statements: readonly string[]) => Promise<SqlRow[][]>;
+  /** Makes one round trip without a statement, so the audit log gets no line. @throws SqlFailure */
+  readonly ping?: () => Promise<void>;
   /** Closes the connection. A statement that is still waiting for its answer fails. */
   close(): void;
 }
@@ -151,6 +153,7 @@ export async function logInOverStream(
     isClosed: () => stream.destroyed || stream.readableEnded,
     query: async sql => (await send([sql], name(sql)))[0] ?? [],
     queryTogether: statements => send(statements, `${statements.length} statements`),
+    ping: () => limited(sendPing(connection, asker), 'a ping'),
     answer: sql => streamStatement({ connection, stream }, sql, onShortRow),
     close,
   };
@@ -172,6 +175,12 @@ export async function connectSql(
     if (!(error instanceof SqlFailure) || error.kind !== 'plain-text') throw error;
     return logInOverStream(await connect(), { ...credentials, transport: 'tls' });
   }
+}
+
+function sendPing(connection: Connection, asker: ErrorContext): Promise<void> {
+  return new Promise((resolve, reject) => {
+    connection.ping(error => (error ? reject(toSqlFailure(error, asker)) : resolve()));
+  });
 }
 
 function waitForLogin(connection: Connection, asker: ErrorContext): Promise<void> {

@@ -28,6 +28,8 @@ export interface FeConnectionSettings extends SqlAccount, SessionSettings {
   readonly connect: () => Promise<Duplex>;
   /** Needed only to read or write the storage volume. */
   readonly volume?: VolumeSettings | undefined;
+  /** Called when the FE has accepted the login, before the session gets its variables. */
+  readonly onAuthenticated?: () => void;
 }
 
 export interface FeLoginResult {
@@ -44,6 +46,7 @@ export interface FeLoginResult {
  */
 export async function logInToFe(access: FeConnectionSettings): Promise<FeLoginResult> {
   const login = await authenticateAtFe(access);
+  access.onAuthenticated?.();
   return { ...login, sql: await withOwnVariables(login.sql, access) };
 }
 

@@ -85,6 +85,7 @@ export async function withOwnVariables(sql: SqlConnection, settings: SessionSett
   return {
     close: () => sql.close(),
     ...(sql.queryTogether && { queryTogether: sql.queryTogether }),
+    ...(sql.ping && { ping: sql.ping }),
     async query(statement) {
       const rows = await sql.query(statement);
       if (/^set global /i.test(statement)) await setAll();

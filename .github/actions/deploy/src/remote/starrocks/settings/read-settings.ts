@@ -81,8 +81,18 @@ export async function readBeSettings(
  * Reads the settings that an upgrade changes temporarily, such as tablet balancing. Each FE has its own values.
  * @throws DeployError E_SQL_COLUMNS if a value is missing
  */
-export async function readUpgradeSettings(sql: SqlConnection): Promise<SettingsOverriddenForUpgrade> {
-  const values = await readFeSettingsLike(sql, 'tablet_sched%', 'metadata_ignore_unknown_operation_type');
+export const readUpgradeSettings = async (sql: SqlConnection): Promise<SettingsOverriddenForUpgrade> =>
+  upgradeSettingsIn(await readFeSettingsLike(sql, 'tablet_sched%', 'metadata_ignore_unknown_operation_type'));
+
+/** Returns the results of `readUpgradeSettings` and `readLeaderWritesImages`, with one statement. */
+export async function readReleaseChangeSettings(
+  sql: SqlConnection,
+): Promise<{ readonly overrides: SettingsOverriddenForUpgrade; readonly leaderWritesImages: boolean | null }> {
+  const values = new Map((await readFeSettings(sql)).map(({ name, value }) => [name, value]));
+  return { overrides: upgradeSettingsIn(values), leaderWritesImages: leaderWritesImagesIn(values) };
+}
+
+function upgradeSettingsIn(values: ReadonlyMap<string, string>): SettingsOverriddenForUpgrade {
   const found = UPGRADE_SETTING_NAMES.map(key => {
     const value = values.get(key);
     if (value === undefined) {
@@ -98,8 +108,11 @@ export async function readUpgradeSettings(sql: SqlConnection): Promise<SettingsO
 }
 
 /** Reads whether this FE, as the leader, writes each image itself; null if its release lacks that setting. */
-export async function readLeaderWritesImages(sql: SqlConnection): Promise<boolean | null> {
-  const value = (await readFeSettingsLike(sql, IMAGE_WRITER_SETTING)).get(IMAGE_WRITER_SETTING);
+export const readLeaderWritesImages = async (sql: SqlConnection): Promise<boolean | null> =>
+  leaderWritesImagesIn(await readFeSettingsLike(sql, IMAGE_WRITER_SETTING));
+
+function leaderWritesImagesIn(values: ReadonlyMap<string, string>): boolean | null {
+  const value = values.get(IMAGE_WRITER_SETTING);
   return value === undefined ? null : value === 'true';
 }
 
