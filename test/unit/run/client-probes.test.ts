@@ -31,6 +31,7 @@ beforeEach(async () => {
     password: null,
     leaderAddress: FIRST,
     proxies,
+    calmIntervalMs: 100,
   });
   work = async () => undefined;
 });
@@ -59,15 +60,14 @@ const isAsked = (fe: FakeFe, times: number) => {
   return becomes(() => fe.statements.length >= before + times, true);
 };
 
-it('client probes start with the first operation that stops a node, and keep one session per kind of query', async () => {
+it('client probes start with the first operation that stops a node, and keep their sessions', async () => {
   await run({ kind: 'pull', host: FIRST, image: '' });
   expect(first.open()).toBe(0);
   await restart('starrocks-be');
   await isAsked(first, 12);
-  const ofEach = ['SELECT 1', "SHOW PROC '/'"];
-  expect(new Set(first.statements)).toEqual(new Set([...ofEach, BACKEND_PROBE_SQL]));
+  expect(first.statements).toEqual(expect.arrayContaining(["SHOW PROC '/'", BACKEND_PROBE_SQL]));
   expect(first.sessions.filter(sql => sql.includes('forward_to_leader = true'))).toHaveLength(1);
-  expect([first.open(), second.open()]).toEqual([3, 2]);
+  expect(second.sessions).toHaveLength(second.open());
   const none = { count: 0, longest_seconds: 0, leader: null };
   const be_reads = { tried: expect.any(Number), failed: 0, pauses: none };
   expect(probes.end()).toEqual({ probes: expect.any(Number), failed: {}, reads: none, writes: none, be_reads });
@@ -103,8 +103,20 @@ it('client probes open no new session to a stopping FE, because it may wait unti
     first.answer = answers;
   };
   await restart('starrocks-fe');
-  await becomes(first.open, 2);
+  await isAsked(first, 2);
   expect(probes.end()?.failed).toEqual({});
+});
+
+it('client probes ask every FE for an answer of its own as soon as the leader gives none', async () => {
+  await restart('starrocks-be');
+  await isAsked(second, 2);
+  first.answer = second.answer = sql => (sql.startsWith('SHOW') ? 'hang' : answers(sql));
+  const ownAnswers = (fe: FakeFe) => fe.statements.filter(sql => sql === 'SELECT 1').length;
+
+  await expect.poll(() => Math.min(ownAnswers(first), ownAnswers(second)), { timeout: 30_000 }).toBeGreaterThan(8);
+
+  const { reads, writes } = probes.end() ?? {};
+  expect([reads?.count, writes?.count]).toEqual([0, 1]);
 });
 
 it('client probes count the failures of an FE that the run is not stopping', async () => {
@@ -134,9 +146,9 @@ it('client probes count a new connection through the proxies as failed only if n
   const refuse = () => Promise.reject(new Error('refused'));
   proxies.push({ connect: refuse }, { connect: () => second.connect() });
   await restart('starrocks-be');
-  await isAsked(second, 30);
+  await isAsked(second, 16);
   proxies.pop();
-  await isAsked(second, 30);
+  await isAsked(second, 16);
   const { tried = 0, failed = 0 } = probes.end()?.connections ?? {};
   expect([failed > 0, tried > failed]).toEqual([true, true]);
   expect(probes.end()?.last_error).toBe('refused');

@@ -14,7 +14,7 @@ import { connectToFirstReachable } from '../remote/starrocks/session/retry.ts';
 import { ANSWERED_BY_LEADER } from '../remote/starrocks/session/session-variables.ts';
 import { errorHeadline } from '../remote/starrocks/session/sql-failure.ts';
 import { SqlSession } from '../remote/starrocks/session/sql-session.ts';
-import { ClientSession, type FrontendConnectionSettings, STATEMENT_INTERVAL_MS } from './client-session.ts';
+import { ClientSession, type FrontendConnectionSettings } from './client-session.ts';
 import { type FleetOperations, wrapFleet } from './converge-types.ts';
 
 interface ProbesOptions extends FrontendConnectionSettings {
@@ -22,16 +22,21 @@ interface ProbesOptions extends FrontendConnectionSettings {
   readonly leaderAddress: string;
   /** The proxies in front of the FEs, in the order in which a simulated client tries them. */
   readonly proxies: readonly ClientEndpoint[];
+  /** Replaces `CALM_INTERVAL_MS`. */
+  readonly calmIntervalMs?: number;
 }
 
-/**
- * The interval at which each FE gets each probe. With many FEs it grows, so that probes stay `LEAST_PAUSE_MS` apart.
- */
-const PROBE_INTERVAL_MS = 250;
-const LEAST_PAUSE_MS = 10;
+/** The interval between probes while the leader answers, and between reads at the BEs. Each is a line in an audit log. */
+const CALM_INTERVAL_MS = 2000;
+/** The interval while the run stops or replaces the leader. */
+const WATCHFUL_INTERVAL_MS = 500;
+/** The interval while the leader does not answer. */
+const URGENT_INTERVAL_MS = 200;
+/** The meter must hear several times a second that this process is awake. */
+const TICK_MS = 100;
 const ANSWER_MS = 3000;
 /**
- * The interval between test connections through a proxy. It is longer than that of the probes: FEs log each connection.
+ * The interval between test connections through a proxy. FEs log each connection.
  */
 const CONNECT_MS = 500;
 /**
@@ -40,13 +45,29 @@ const CONNECT_MS = 500;
  */
 const NEW_CLIENT_ANSWER_MS = 10_000;
 
+/** The two clients of one FE. A statement that waits for the leader must not hold up the other one. */
+type ProbedFrontend = Readonly<Record<ProbeKind, ProbeClient>>;
+
+function changesLeader(operation: Operation, leaderAddress: string): boolean {
+  if (operation.kind === 'sql') return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
+
+  const stopped = serviceStoppedBy(operation);
+  return stopped?.service === 'starrocks-fe' && stopped.host === leaderAddress;
+}
+
 /**
  * Simulates clients while a run changes nodes, and measures the interruptions that they see. Starts with the first
  * operation that stops or starts a node. No step waits for a probe, and no probe keeps the process alive.
  */
 export class ClientProbes {
-  readonly #leaderAddress: string;
-  readonly #clients: readonly ProbeClient[];
+  #leaderAddress: string;
+  readonly #frontends: readonly ProbedFrontend[];
+  readonly #calmIntervalMs: number;
+  #turn = 0;
+  #lastProbeAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether the leader has answered since the last regular probe began. */
+  #hasLeaderAnswered = false;
+  #isChangingLeader = false;
   readonly #readSession: ClientSession;
   #pendingRead: Promise<unknown> | null = null;
   #meter: InterruptionMeter | null = null;
@@ -57,9 +78,12 @@ export class ClientProbes {
   constructor(options: ProbesOptions) {
     this.#leaderAddress = options.leaderAddress;
     this.#options = options;
+    this.#calmIntervalMs = options.calmIntervalMs ?? CALM_INTERVAL_MS;
 
-    const kinds = ['read', 'write'] as const;
-    this.#clients = options.frontends.flatMap(fe => kinds.map(kind => new ProbeClient(kind, fe, options)));
+    this.#frontends = options.frontends.map(fe => ({
+      read: new ProbeClient('read', fe, options),
+      write: new ProbeClient('write', fe, options),
+    }));
     this.#readSession = new ClientSession(options, fe => this.isAway(fe));
   }
 
@@ -72,6 +96,7 @@ export class ClientProbes {
         const world = await fleet.observe(before, scope);
         const leader = world.cluster.known ? world.cluster.value.leader : null;
         if (leader !== null) this.#meter?.recordLeader(leader, performance.now());
+        this.#leaderAddress = leader ?? this.#leaderAddress;
         return world;
       },
       run: (operation, then, onProgress) =>
@@ -102,12 +127,25 @@ export class ClientProbes {
     for (const timer of this.#timers) clearInterval(timer);
     this.#result ??= this.#meter?.result(performance.now()) ?? null;
 
-    for (const client of this.#clients) client.close();
+    for (const client of this.#frontends.flatMap(({ read, write }) => [read, write])) client.close();
     this.#readSession.close();
     return this.#result;
   }
 
   async #watchOperation(operation: Operation, work: () => Promise<void>): Promise<void> {
+    if (!changesLeader(operation, this.#leaderAddress)) return this.#watchStop(operation, work);
+
+    this.#isChangingLeader = true;
+    try {
+      await this.#watchStop(operation, work);
+    } finally {
+      this.#isChangingLeader = false;
+      // The leader may have gone in the last moment of the operation.
+      this.#lastProbeAtMs = Number.NEGATIVE_INFINITY;
+    }
+  }
+
+  async #watchStop(operation: Operation, work: () => Promise<void>): Promise<void> {
     const stopped = serviceStoppedBy(operation);
     if (stopped === null || isProxyOrMonitoringService(stopped.service)) return work();
 
@@ -115,6 +153,7 @@ export class ClientProbes {
     if (stopped.service !== 'starrocks-fe') return work();
 
     meter.beginStop(stopped.host);
+    this.#lastProbeAtMs = Number.NEGATIVE_INFINITY;
     try {
       await work();
     } finally {
@@ -127,19 +166,17 @@ export class ClientProbes {
     const meter = new InterruptionMeter(performance.now(), this.#leaderAddress);
     this.#meter = meter;
 
-    let turn = 0;
-    const pauseMs = Math.max(LEAST_PAUSE_MS, PROBE_INTERVAL_MS / this.#clients.length);
-    const probeTimer = setInterval(() => {
-      meter.tick(performance.now());
-      const client = this.#clients[turn++ % this.#clients.length];
-      if (client !== undefined) void this.#probeFrontend(client, meter);
-    }, pauseMs).unref();
+    const probeTimer = setInterval(() => this.#sendDueProbes(meter), TICK_MS).unref();
 
     const { proxies } = this.#options;
     const connectTimers =
       proxies.length === 0 ? [] : [setInterval(() => void this.#connectThroughProxy(meter), CONNECT_MS).unref()];
-    const readTimer = setInterval(() => this.#readFromBackends(), STATEMENT_INTERVAL_MS).unref();
+    const readTimer = setInterval(() => this.#readFromBackends(), this.#calmIntervalMs).unref();
     this.#timers = [probeTimer, readTimer, ...connectTimers];
+
+    // Failures of an FE count only after its first answer.
+    for (const frontend of this.#frontends) void this.#probeLeaderThrough(frontend, meter);
+    this.#lastProbeAtMs = performance.now();
 
     this.#readFromBackends();
     return meter;
@@ -158,17 +195,55 @@ export class ClientProbes {
     if (this.#result === null) meter.connected(error, { beginMs, endMs: performance.now() });
   }
 
-  async #probeFrontend(client: ProbeClient, meter: InterruptionMeter): Promise<void> {
+  /** Asks one FE after the other for the leader. Without an answer, it asks faster, and also whether FEs answer at all. */
+  #sendDueProbes(meter: InterruptionMeter): void {
+    const now = performance.now();
+    meter.tick(now);
+
+    const intervalMs = this.#isChangingLeader ? WATCHFUL_INTERVAL_MS : this.#calmIntervalMs;
+    if (now - this.#lastProbeAtMs < (this.#hasLeaderAnswered ? intervalMs : URGENT_INTERVAL_MS)) return;
+
+    // These probes end the sessions of a stopping FE, and find out when it is back.
+    const away = this.#frontends.filter(({ read }) => meter.isAway(read.fe));
+    for (const client of away.flatMap(({ read, write }) => [read, write])) void this.#probe(client, meter);
+
+    const present = this.#frontends.filter(frontend => !away.includes(frontend));
+    const frontend = present[this.#turn++ % present.length];
+
+    if (frontend !== undefined && !this.#hasLeaderAnswered) void this.#probe(frontend.read, meter);
+    this.#lastProbeAtMs = now;
+    this.#hasLeaderAnswered = false;
+    meter.resume(now);
+    if (frontend !== undefined) void this.#probeLeaderThrough(frontend, meter);
+  }
+
+  /** If the leader does not answer through this FE, finds out whether the FE itself is to blame. */
+  async #probeLeaderThrough({ read, write }: ProbedFrontend, meter: InterruptionMeter): Promise<void> {
+    if ((await this.#probe(write, meter)) === 'failed') await this.#probe(read, meter);
+  }
+
+  async #probe(client: ProbeClient, meter: InterruptionMeter): Promise<'answered' | 'failed' | 'skipped'> {
     // Skip a busy client. Also do not reconnect to a stopping FE, because it waits for all clients to disconnect.
-    if (client.isBusy || (meter.isStopping(client.fe) && !client.isConnected)) return;
+    if (client.isBusy || (meter.isStopping(client.fe) && !client.isConnected)) return 'skipped';
 
     const beginMs = performance.now();
     const isAnswered = await client.ask();
     const endMs = performance.now();
+    if (this.#result !== null) return 'skipped';
 
-    if (this.#result !== null) return;
-    if (isAnswered) meter.answered(client.kind, client.fe, endMs);
-    else meter.failed(client.kind, client.fe, { beginMs, endMs });
+    if (!isAnswered) {
+      meter.failed(client.kind, client.fe, { beginMs, endMs });
+      return 'failed';
+    }
+
+    // An FE that passes on the leader's answer has answered too.
+    meter.answered('read', client.fe, endMs);
+    if (client.kind === 'write') {
+      meter.answered('write', client.fe, endMs);
+      meter.pause(endMs);
+      this.#hasLeaderAnswered = true;
+    }
+    return 'answered';
   }
 }
 
