@@ -3,6 +3,7 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
+import { checkpointMetadataBeforeReleaseChangeRule } from '#deploy/planner/rules/releases/upgrade.ts';
 import { updateFeData, withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
@@ -166,6 +167,43 @@ describe('an upgrade', () => {
     ).toMatchObject({
       kind: 'wave',
       title: 'save the tablet balancing settings',
+    });
+  });
+
+  describe('while the image of a patch upgrade is missing', () => {
+    const patched = cluster([{}, {}, {}], { version: '3.3.19' });
+    const progress = {
+      started_nodes: {},
+      unhealthy_tablets_before: 0,
+      images_before_checkpoint: { before: { '10.0.0.1': [99], '10.0.0.2': [99], '10.0.0.3': [99] } },
+    };
+    const worldBefore = (desired: typeof newer, service: string): World | undefined =>
+      simulateRun(desired, meets(desired, deployed(three)), everything).waves.find(({ steps }) =>
+        steps.some(step => step.action.endsWith('grade') && step.service === service),
+      )?.worldBefore;
+    const decide = (desired: typeof newer, world = running) =>
+      decideNext(buildView({ desired, world, request: everything, progress }));
+    const IMAGE_WAIT = { kind: 'wait', limit_key: 'image' };
+
+    it('the BEs go on', () => {
+      expect(decide(patched, worldBefore(patched, 'starrocks-be'))).toMatchObject({
+        steps: [{ action: 'upgrade', service: 'starrocks-be' }],
+      });
+    });
+
+    it('the first FE waits', () => {
+      expect(decide(patched, worldBefore(patched, 'starrocks-fe'))).toMatchObject(IMAGE_WAIT);
+    });
+
+    it('the BEs wait too if an FE is down, because it could start with the new release', () => {
+      const world = stopped(worldBefore(patched, 'starrocks-be') ?? running, '10.0.0.3', 'starrocks-fe');
+      const view = buildView({ desired: patched, world, request: everything, progress });
+
+      expect(checkpointMetadataBeforeReleaseChangeRule(view)).toMatchObject(IMAGE_WAIT);
+    });
+
+    it('the BEs wait too if the series changes', () => {
+      expect(decide(newer, worldBefore(newer, 'starrocks-be'))).toMatchObject(IMAGE_WAIT);
     });
   });
 

@@ -1,5 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type Advice, anyOf, DEPLOY, way } from '#compiler/health/way-out.ts';
+import { seriesOf } from '#compiler/releases/release-table.ts';
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import {
   type BeNode,
@@ -363,6 +364,7 @@ export const restoreBalancingAfterReleaseChangeRule: Rule = view =>
 /**
  * Has the leader write a metadata image, from which a newer release starts if it cannot replay the journal. This
  * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
+ * Only the BEs of a patch upgrade go on meanwhile.
  * An FE loads the last image to write the next. So in the rollback of an unfinished upgrade, the new image also proves
  * that the old leader's release can still load the metadata.
  */
@@ -370,8 +372,23 @@ export const checkpointMetadataBeforeReleaseChangeRule: Rule = view => {
   const changingFrontends = nodesOfOtherRelease(view, view.frontends);
   if (changingFrontends.length === 0 || isReleaseChangePostponed(view) || isImageUselessOrImpossible(view)) return null;
 
-  return writeAndAwaitImage(view, changingFrontends, 'before', 'before the first node changes its release');
+  const awaitedFrontends = mayWriteImageBesideBackends(view) ? [] : changingFrontends;
+  const firstToWait = isPatchUpgrade(view) ? 'FE' : 'node';
+  return writeAndAwaitImage(view, awaitedFrontends, 'before', `before the first ${firstToWait} changes its release`);
 };
+
+const isPatchUpgrade = (view: ClusterView): boolean =>
+  pendingVersionChange(view)?.direction === 'upgrade' &&
+  otherReleasesOf(view, [...view.frontends, ...view.backends]).every(
+    release => seriesOf(release) === seriesOf(view.desired.version),
+  );
+
+/**
+ * Whether the BEs may change their release before the image is there. They can go back by a patch at any time. Every FE
+ * must serve, because an FE that is down or new may get the declared release as soon as the last BE has it.
+ */
+const mayWriteImageBesideBackends = (view: ClusterView): boolean =>
+  isPatchUpgrade(view) && nodesOfOtherRelease(view, view.backends).length > 0 && view.frontends.every(isServing);
 
 /** An upgrade has had its image if an FE already runs the new release. A stranded FE fails to write one. */
 function isImageUselessOrImpossible(view: ClusterView): boolean {
