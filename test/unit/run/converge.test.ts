@@ -473,8 +473,9 @@ describe('the deploy loop', () => {
         if (operation.kind === 'activate' && operation.service === 'starrocks-be') looks = 0;
         return 'do';
       };
-      fleet.observe = async () => {
-        const world = await observe();
+      fleet.observe = async (before, scope) => {
+        const world = await observe(before, scope);
+        if (scope?.replicas === 'keep') return { ...world, replicas: before?.replicas ?? world.replicas };
         return looks === null ? world : withUnhealthy(world, unhealthy(looks++));
       };
       return fleet;
@@ -494,7 +495,7 @@ describe('the deploy loop', () => {
     );
 
     /** The tablets are whole for a moment, and lag again as soon as cloning is off. */
-    const lagging = (look: number): number => [4, 4, 0, 0][look % 4] ?? 0;
+    const lagging = (look: number): number => [4, 4, 0][look % 3] ?? 0;
 
     it('goes on when the tablets of a BE have fallen behind many times', async () => {
       const [was, desired] = [three, cluster([{}, {}, {}], { version: '3.3.19' })];

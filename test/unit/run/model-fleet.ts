@@ -4,7 +4,7 @@ import { DeployError } from '#deploy/base/error.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import type { FleetOperations } from '#deploy/run/converge-types.ts';
+import type { FleetOperations, ObservationScope } from '#deploy/run/converge-types.ts';
 
 /** Machines that do what the planner's model says operations do. */
 export class ModelFleet implements FleetOperations {
@@ -26,7 +26,7 @@ export class ModelFleet implements FleetOperations {
     this.lockedHosts = new Set(locked);
   }
 
-  observe = async (): Promise<World> => {
+  observe: (before?: World, scope?: ObservationScope) => Promise<World> = async () => {
     this.world = this.#withStarts(worldAfterHeartbeats(this.#desired, this.world));
     return this.world;
   };

@@ -16,12 +16,12 @@ import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
 import { hasUnreadOrAutomaticBlacklists } from '../planner/world/nodes/blacklists.ts';
 import { servicePlacementsOf } from '../planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '../planner/world/nodes/status-rows.ts';
-import type { Operation } from '../planner/world/operation.ts';
+import { type Operation, serviceStoppedBy } from '../planner/world/operation.ts';
 import type { IdCounter } from '../planner/world/recovery/recovery-types.ts';
 import { qualifiedTableName } from '../planner/world/replicas/replica-map.ts';
 import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/settings/setting-drift.ts';
 import type { SqlStatement } from '../planner/world/sql-operations.ts';
-import { reachedMachines, type World } from '../planner/world/world.ts';
+import { isNodeResponding, nodeKey, reachedMachines, type World } from '../planner/world/world.ts';
 import { MachineConnections } from '../remote/machine/session/connections.ts';
 import type { MachineSession } from '../remote/machine/session/session.ts';
 import { type ClusterLock, MachineSessions } from '../remote/machine/session/sessions.ts';
@@ -171,6 +171,7 @@ export class ClusterMachines implements FleetOperations {
 
   /** Returns the world with its replicas, which are read as `ObservationScope` describes. */
   async withReplicas(world: World, readMode: ObservationScope['replicas']): Promise<World> {
+    if (readMode === 'keep') return world;
     if (readMode === undefined) return { ...world, replicas: NOT_READ };
     const depth = needsReplicaPlaces(this.#viewOf(world)) ? 'all' : 'unhealthy';
     return { ...world, ...(await this.liveCluster.replicas[readMode](world, depth)) };
@@ -182,7 +183,7 @@ export class ClusterMachines implements FleetOperations {
 
   async observe(
     lastWorld: World,
-    { machines: wanted, probedHosts: probedAddresses, replicas }: ObservationScope,
+    { machines: wanted, probedHosts: probedAddresses, replicas, poll }: ObservationScope,
   ): Promise<World> {
     await this.#sessions.reconnect([...this.#hosts.values()]);
     // The replicas come first: a node may die while a large catalog is read.
@@ -191,9 +192,12 @@ export class ClusterMachines implements FleetOperations {
     const chosenAddresses = wanted === 'all' ? this.connections.addresses : wanted;
     const peers = this.#keepalivedPeersOf(chosenAddresses);
     const machines = [...new Set([...chosenAddresses, ...peers.map(({ address }) => address)])];
-    const probedHosts = [...this.#hosts.values()].filter(
-      ({ address }) => probedAddresses === 'all' || probedAddresses.includes(address),
-    );
+    const asksFor = (answer: 'rows' | 'settings') => poll?.includes(answer) ?? true;
+    const probedHosts = [...this.#hosts.values()]
+      .filter(({ address }) => probedAddresses === 'all' || probedAddresses.includes(address))
+      .map(host =>
+        poll === undefined || machines.includes(host.address) ? host : withoutAnsweringFrontend(host, before),
+      );
 
     // Leave out the old state of the machines that are being observed again. Their nodes are queried at the same time,
     // and outdated facts must not decide which nodes are skipped.
@@ -207,7 +211,7 @@ export class ClusterMachines implements FleetOperations {
     };
     const [observedMachines, cluster, answers] = await Promise.all([
       Promise.all(machines.map(async address => [address, await observeAgain(address)] as const)),
-      this.liveCluster.readRows({ ...before, hosts: settledHosts }),
+      asksFor('rows') ? this.liveCluster.readRows({ ...before, hosts: settledHosts }) : before.cluster,
       this.liveCluster.probes.probeNodes(probedHosts, settledHosts, before.cluster),
     ]);
     const hosts = { ...before.hosts, ...Object.fromEntries(observedMachines) };
@@ -232,9 +236,11 @@ export class ClusterMachines implements FleetOperations {
       node_answers: { ...before.node_answers, ...answers, ...answersAtNewPort, ...keepalivedAnswers },
     };
 
-    const needsBlacklists = cluster.known && (probedAddresses === 'all' || hasUnreadOrAutomaticBlacklists(before));
+    const awaitsBlacklists = asksFor('rows') && hasUnreadOrAutomaticBlacklists(before);
+    const needsBlacklists = cluster.known && (probedAddresses === 'all' || awaitsBlacklists);
+    const readSwitches = () => (asksFor('settings') ? this.liveCluster.settings.switches(hosts) : {});
     const [switches, blacklists] = await Promise.all([
-      cluster.known ? this.liveCluster.settings.switches(hosts) : NO_UPGRADE_OVERRIDES,
+      cluster.known ? readSwitches() : NO_UPGRADE_OVERRIDES,
       needsBlacklists ? this.liveCluster.members.blacklists(world) : {},
     ]);
 
@@ -266,6 +272,9 @@ export class ClusterMachines implements FleetOperations {
       this.notes.push(...notes);
       return;
     }
+
+    const stopped = serviceStoppedBy(operation);
+    if (stopped?.service === 'starrocks-fe') this.liveCluster.closeSessionsAt(stopped.host);
 
     if (operation.kind !== 'writeLoads') return this.#sessions.run(operation, then, onProgress);
 
@@ -377,6 +386,12 @@ export class ClusterMachines implements FleetOperations {
   disconnect(): void {
     this.connections.close();
   }
+}
+
+/** Under a leader, the rows tell a wait all that it needs to know about an FE that has answered. */
+function withoutAnsweringFrontend(host: CompiledHost, { cluster, node_answers }: World): CompiledHost {
+  const hasAnswered = isNodeResponding(node_answers, nodeKey(host.address, 'starrocks-fe'));
+  return cluster.known && hasAnswered ? { ...host, fe: null } : host;
 }
 
 const otherClusterAnswers = (host: string): DeployError =>

@@ -7,13 +7,21 @@ import type { Operation } from '../planner/world/operation.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 
-/** The machines and nodes to observe again. SHOW FRONTENDS and SHOW BACKENDS are always read. */
+/** The machines and nodes to observe again. */
 export interface ObservationScope {
   readonly machines: 'all' | readonly string[];
   /** The hosts whose FEs and BEs are probed directly, to see whether they respond. */
   readonly probedHosts: 'all' | readonly string[];
-  /** `read` asks every table, and `poll` now and then those that were unhealthy. Otherwise the replicas become unread. */
-  readonly replicas?: 'read' | 'poll';
+  /**
+   * `read` asks every table, `poll` now and then those that were unhealthy, and `keep` none. Otherwise the replicas
+   * become unread.
+   */
+  readonly replicas?: 'read' | 'poll' | 'keep';
+  /**
+   * Makes the observation a poll, which asks the FEs only for these answers and keeps the other ones. `rows` are those
+   * of SHOW FRONTENDS and SHOW BACKENDS. A poll can end a wait, but no gate decides on it.
+   */
+  readonly poll?: readonly ('rows' | 'settings')[];
 }
 
 /** The interface through which the deploy loop (`converge`) observes the machines and runs operations on them. */

@@ -6,7 +6,7 @@ import type { Problem } from '../base/error.ts';
 import { decideNext } from '../planner/plan/next.ts';
 import { dependsOnReplicas } from '../planner/plan/replica-needs.ts';
 import { timeoutProblem } from '../planner/plan/timeout.ts';
-import { loadKindsToList, WAIT_FOR_LOADS } from '../planner/rules/loads/loads.ts';
+import { loadKindsToList } from '../planner/rules/loads/loads.ts';
 import { getsOtherReleaseIfCrashing } from '../planner/rules/releases/patch-without-leader.ts';
 import {
   allBackends,
@@ -21,6 +21,7 @@ import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
 import type { ConvergeOptions, FleetOperations, ObservationScope, StepRecord } from './converge-types.ts';
+import { everythingAfter, onlyTogglesRepair, PollSchedule, scopeAfterWave } from './polls.ts';
 import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
 import {
   addNodeDiagnosisToProblem,
@@ -46,9 +47,6 @@ export interface ConvergeResult {
 type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
 type Wave = Extract<PlannerDecision, { kind: 'wave' }>;
 
-/** The interval at which the cluster is polled during a wait. */
-const POLL_MS = 200;
-const SLOW_POLL_MS = 1000;
 /** If the listing of loads takes longer, the nodes are observed again before a step starts. */
 const FRESH_MS = 1000;
 
@@ -83,6 +81,7 @@ class ConvergeLoop {
   readonly #progress: MutableRunProgress;
   readonly #records: StepRecord[] = [];
   readonly #waitTimer = new WaitTimer();
+  readonly #polls = new PollSchedule();
   readonly #crashLoops = new CrashLoopDetector();
   readonly #refusedMetadata = new RefusedMetadataDetector();
   readonly #lastSeenMachines = new LastSeenMachines();
@@ -92,8 +91,10 @@ class ConvergeLoop {
   /** The index of the first record of the latest wave. */
   #latestWaveAt = 0;
   #world: World;
-  /** Whether the last observation covered everything. No step may start from a partial one. */
+  /** Whether the last observation covered everything. A partial one may only switch tablet repair. */
   #isWorldFullyObserved = true;
+  /** Whether the run has asked for everything since its wait timed out. Polls alone may miss the end of a wait. */
+  #hasLookedAfterTimeout = false;
   /** Whether the machines that stopped answering have already been retried since the last steps ran. */
   #hasRetriedSilentMachines = false;
   /** The kinds of loads that were listed since the last step or wait. */
@@ -135,14 +136,19 @@ class ConvergeLoop {
 
     if (decision.kind === 'wait') return this.#wait(decision, view);
 
-    if (!this.#isWorldFullyObserved) {
+    if (!this.#isWorldFullyObserved && !onlyTogglesRepair(decision)) {
+      if (!signal.aborted && restsOnReplicas(view)) return this.#readReplicas();
+
       this.#options.onProgress({ host: null, service: null, activity: null });
       await this.#observe({ machines: this.#world.cluster.known ? [] : 'all', probedHosts: 'all' });
       this.#isWorldFullyObserved = true;
       return null;
     }
 
-    if (!onlyTogglesRepair(decision)) this.#waitTimer.end();
+    if (!onlyTogglesRepair(decision)) {
+      this.#polls.end();
+      this.#waitTimer.end();
+    }
     if (decision.kind === 'wave') return this.#runWave(decision, view);
 
     const mayRetry = !this.#hasRetriedSilentMachines && !signal.aborted;
@@ -189,6 +195,10 @@ class ConvergeLoop {
     const lag = tabletDetails?.describe(view.world) ?? '';
     const timeout = this.#waitTimer.isOver(decision) ? timeoutProblem(view, decision) : null;
 
+    const needsLastLook = timeout !== null && !this.#hasLookedAfterTimeout && !signal.aborted;
+    this.#hasLookedAfterTimeout = timeout !== null;
+    if (needsLastLook) return this.#poll(decision, this.#polls.everything(decision, view, performance.now()));
+
     if (timeout !== null && !signal.aborted) {
       if (decision.may_take_days) return this.#endWhileDraining(decision, view);
       if (decision.optional) return this.#abandon([decision.reason]);
@@ -218,16 +228,16 @@ class ConvergeLoop {
     for (const host of shownHosts) onProgress({ host, ...waiting });
 
     this.#repeatDetector.noteWait();
-    await sleep(decision.may_take_days || decision === WAIT_FOR_LOADS ? SLOW_POLL_MS : POLL_MS);
-    this.#freshLoadKinds.clear();
-    await this.#observe({
-      machines: this.#waitTimer.machinesDue(this.#world, decision),
-      // A BE that was silent once would keep the run from listing the loads.
-      probedHosts: decision === WAIT_FOR_LOADS ? 'all' : decision.hosts_to_observe,
-      replicas: 'poll',
-    });
+    // A cancellation ends the pause, and the next round reports it.
+    await sleep(this.#polls.pauseMs(decision, performance.now()), null, { signal }).catch(() => null);
+    return this.#poll(decision, this.#polls.nextScope(decision, view, performance.now()));
+  }
 
-    this.#addWaitToSteps(decision);
+  async #poll(wait: Wait, scope: ObservationScope): Promise<null> {
+    this.#freshLoadKinds.clear();
+    await this.#observe(scope);
+
+    this.#addWaitToSteps(wait);
     this.#isWorldFullyObserved = false;
     return null;
   }
@@ -277,15 +287,12 @@ class ConvergeLoop {
     });
     this.#hasRetriedSilentMachines = false;
 
-    const touchedHosts = steps.flatMap(
-      ({ host, operations }) =>
-        host ?? operations.flatMap(operation => (operation.kind === 'sql' ? [] : operation.host)),
-    );
     // If an operation still runs after a cancellation, observe no machine: a busy one would not answer until it ends.
     const isStillRunning = this.#records.some(record => record.outcome === 'running');
-    await this.#observe(
-      isStillRunning ? { machines: [], probedHosts: [] } : { machines: touchedHosts, probedHosts: 'all' },
-    );
+    const hasSucceeded = problems.length === 0 && !signal.aborted;
+    const scope = hasSucceeded ? scopeAfterWave(decision) : everythingAfter(steps);
+    await this.#observe(isStillRunning ? { machines: [], probedHosts: [] } : scope);
+    if (scope.poll !== undefined) this.#isWorldFullyObserved = false;
 
     if (problems.length === 0 || (decision.isBestEffort && !signal.aborted)) return null;
     if (optional !== true || signal.aborted) return this.#result(problems);
@@ -321,6 +328,14 @@ class ConvergeLoop {
       problems: [...problems, ...this.#optionalStepProblems],
     };
   }
+}
+
+/** Whether the planner would ask for the replicas again if the world forgot those that it has. */
+function restsOnReplicas(view: ClusterView): boolean {
+  if (view.world.replicas === NOT_READ) return false;
+
+  const withoutReplicas = { ...view, world: { ...view.world, replicas: NOT_READ } };
+  return dependsOnReplicas(withoutReplicas, decideNext(withoutReplicas));
 }
 
 /** Remembers the last state of each machine. Without it, a machine that stops answering would seem to need nothing. */
@@ -372,13 +387,6 @@ class LastSeenMachines {
 
 /** How often the same steps may repeat. More repeats mean that something undoes them, or that they have no effect. */
 const MAX_REPEATS = 5;
-
-/**
- * Whether the decision only switches tablet repair on or off. Under writes, tablets may fall behind repeatedly while a
- * run waits for them, so these steps count as part of that wait and fall under its timeout.
- */
-const onlyTogglesRepair = (decision: PlannerDecision): boolean =>
-  decision.kind === 'wave' && decision.steps.every(({ action }) => action === 'hold');
 
 /** Detects a run that loops. A step may legitimately recur after each node, so only repeats without progress count. */
 class RepeatDetector {

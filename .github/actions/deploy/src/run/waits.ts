@@ -22,19 +22,14 @@ import { isProxyOrMonitoringService } from '../planner/world/nodes/placement.ts'
 import { canElectLeaderWithout } from '../planner/world/nodes/quorum.ts';
 import { planProblem, type Refusal } from '../planner/world/refusal.ts';
 import { type PlannerDecision, type Step, stoppedNodes } from '../planner/world/step.ts';
-import type { World } from '../planner/world/world.ts';
 import type { RunningJobs } from '../remote/starrocks/loads/running-jobs.ts';
 import type { ConvergeOptions, FleetOperations } from './converge-types.ts';
-
-/** The interval at which machines are observed during a wait. */
-const MACHINE_POLL_MS = 2000;
 
 /** Measures how long a wait has made no progress. */
 export class WaitTimer {
   #waitReason = '';
   #tabletsLeft = 0;
   #lastProgressAtMs = 0;
-  #machinesObservedAtMs = 0;
 
   isOver({
     reason,
@@ -53,21 +48,6 @@ export class WaitTimer {
 
   end(): void {
     this.#waitReason = '';
-  }
-
-  /**
-   * Returns the machines that are due for another observation. Each costs an SSH command, so they are polled less often
-   * than StarRocks.
-   */
-  machinesDue(
-    world: World,
-    { hosts_to_observe }: Extract<PlannerDecision, { kind: 'wait' }>,
-  ): 'all' | readonly string[] {
-    const now = performance.now();
-    if (now - this.#machinesObservedAtMs < MACHINE_POLL_MS) return [];
-
-    this.#machinesObservedAtMs = now;
-    return world.cluster.known ? hosts_to_observe : 'all';
   }
 }
 
