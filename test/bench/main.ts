@@ -13,6 +13,7 @@ import { killedRuns } from './killed-runs.ts';
 import { lookUpHosts } from './known-hosts.ts';
 import { largeCatalog, largeStatus } from './large-catalog.ts';
 import { liveSettings } from './live-settings.ts';
+import { patchUpgradeCost } from './patch-upgrade-cost.ts';
 import { planMany } from './plan-many.ts';
 import { provePlans } from './prove-plans.ts';
 import { replicaStates } from './replica-states.ts';
@@ -38,6 +39,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   'large-status': largeStatus,
   'replica-states': replicaStates,
   'patch-release': changeOfRelease,
+  'patch-cost': patchUpgradeCost,
   'client-retry': clientRetry,
   'first-deploy': firstDeploy,
   settings: liveSettings,
