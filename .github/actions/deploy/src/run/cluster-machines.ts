@@ -125,7 +125,7 @@ export class ClusterMachines implements FleetOperations {
    * @returns the first observation of the machines and the cluster
    */
   async connect(history: Pick<World, 'old_values_by_variable'> = {}): Promise<World> {
-    const hosts = await this.observeMachines();
+    const hosts = this.connections.withUnseenNodesAsUnknown(await this.observeMachines());
 
     // `observe` opens no tunnel to machines without containers, so test their port forwarding here.
     const hostsWithoutContainers = [...this.#hosts.values()].filter(({ address }) => {
@@ -159,7 +159,10 @@ export class ClusterMachines implements FleetOperations {
     for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
     const mergedHosts = leaving.map(host => this.#hosts.get(host.address) ?? host);
 
-    const hosts = { ...world.hosts, ...(await this.#observeHosts(mergedHosts)) };
+    const hosts = {
+      ...world.hosts,
+      ...this.connections.withUnseenNodesAsUnknown(await this.#observeHosts(mergedHosts)),
+    };
     const answers = await this.liveCluster.probes.probeNodes(mergedHosts, hosts, world.cluster);
     return { ...world, hosts, leaving_hosts: leaving, node_answers: { ...world.node_answers, ...answers } };
   }
@@ -214,7 +217,10 @@ export class ClusterMachines implements FleetOperations {
       asksFor('rows') ? this.liveCluster.readRows({ ...before, hosts: settledHosts }) : before.cluster,
       this.liveCluster.probes.probeNodes(probedHosts, settledHosts, before.cluster),
     ]);
-    const hosts = { ...before.hosts, ...Object.fromEntries(observedMachines) };
+    const hosts = {
+      ...before.hosts,
+      ...this.connections.withUnseenNodesAsUnknown(Object.fromEntries(observedMachines)),
+    };
 
     // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
     const hostsWithNewPort = probedHosts.filter(host => hasBePortChanged(host, before.cluster, cluster));
