@@ -146,7 +146,8 @@ describeUnless(hasTools && hasBrowser() ? null : 'act or chromium is missing', '
     const summary = (await form({ verb: 'start', hosts: address, 'dry-run': 'false' })).summaries.at(-1) ?? '';
 
     pages.set('start of a hung BE', summary);
-    expect(firstLine(summary)).toMatch(/^## ⚠️ Nothing was changed\./);
+    expect(firstLine(summary)).toMatch(/^## ⚠️ .* takes reads and writes, but the BE on .* is down\./);
+    expect(summary).toContain('Nothing was changed.');
     expect(inputsNamedBy(summary)).toEqual({
       verb: 'restart',
       hosts: address,

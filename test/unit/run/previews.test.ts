@@ -7,6 +7,7 @@ import { demoteDeviationsOfServicesLeftOut } from '#deploy/planner/verify/left-o
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
+import { LiveLoads } from '#deploy/remote/starrocks/live/loads.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { commandResultSentence, failsWorkflowJob, isPlanRefused, runResultSentence } from '#deploy/report/verdict.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
@@ -159,6 +160,16 @@ describe('every command gives the same verdict', () => {
         /^analytics.* The upgrade to 4\.1\.8 stopped at node 3 of 6\. Deploy to finish it/,
       );
     expect(reports.map(({ outcome }) => outcome)).toEqual(Array(MODES.length).fill('differs'));
+  });
+
+  it('if a health check had no data, and `diagnose` does not call that healthy', async () => {
+    const world = { ...running, stopped_views: unknownWithReason('Invalid method name') };
+    vi.spyOn(LiveLoads.prototype, 'viewHealth').mockResolvedValue({ stopped_views: world.stopped_views });
+    for (const mode of ['status', 'diagnose'] as const) {
+      const sentence = runResultSentence(await run(mode, world));
+      expect(sentence).toContain('Some health checks had no data.');
+      expect(sentence).not.toContain('is healthy');
+    }
   });
 
   it('while no BE runs', async () => {

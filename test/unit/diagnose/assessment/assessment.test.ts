@@ -81,7 +81,9 @@ describe('BEs that are down', () => {
 
   it('two of three stop all writes, and no cell of the table says that nothing stops', () => {
     const world = withBackendsDown(healthy, 2, 3);
-    expect(verdictOn(world)).toBe('analytics cannot take writes: 2 of 3 BEs are down. Reads work.');
+    expect(verdictOn(world)).toBe(
+      'analytics cannot take writes: 2 of 3 BEs are down. INSERTs and loads fail. Reads work.',
+    );
     expect(assess(world)).toMatchObject({ state: 'outage', writes: { answer: 'no' }, reads: { answer: 'yes' } });
     expect(cellsOf(world)).toEqual(['outage: no other BEs run', 'writes fail even now', 'writes fail even now']);
   });
@@ -91,7 +93,9 @@ describe('BEs that are down', () => {
       (all, host) => withBackends(all, at(host), { alive: true }),
       withBackendsDown(healthy, 2, 3),
     );
-    expect(verdictOn(world)).toBe('analytics cannot take writes: 2 of 3 BEs are down. Reads may fail too.');
+    expect(verdictOn(world)).toBe(
+      'analytics cannot take writes: 2 of 3 BEs are down. INSERTs and loads fail. Reads may fail too.',
+    );
   });
 
   it('two of five stop the writes into the tables that have a tablet on both', () => {
@@ -149,14 +153,16 @@ it('a full disk stops the writes into the tables that have a replica there', () 
     ...machine,
     disks: [{ path, free_bytes: 1e9, total_bytes: 1e12, access: 'writable' }],
   }));
-  expect(verdictOn(world)).toBe('analytics cannot take writes: the health check disk-full fails. Reads work.');
+  expect(verdictOn(world)).toBe(
+    'analytics cannot take writes: the health check disk-full fails. INSERTs and loads fail. Reads work.',
+  );
 });
 
 describe('the quorum', () => {
   it('is lost although the last FE still calls itself the leader', () => {
     const world = withFrontends(withoutService('starrocks-fe', healthy, [2, 3]), () => true, { alive: true });
     expect(verdictOn(world)).toBe(
-      'analytics cannot take writes: the FEs have no quorum, and 2 of 3 FEs are down. Reads may fail too.',
+      'analytics cannot take writes: the FEs have no quorum, and 2 of 3 FEs are down. INSERTs and loads fail. Reads may fail too.',
     );
     expect(assess(world).machines.map(({ fe }) => fe)).toEqual(['no quorum', 'down', 'down']);
     expect(cellsOf(world)).toEqual(Array(3).fill('no quorum even now'));

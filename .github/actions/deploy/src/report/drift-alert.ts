@@ -71,8 +71,7 @@ function alertComment(report: RunReport, news: readonly DriftRow[], operators: r
   const mentions = operators.filter(login => !isBotLogin(login)).map(login => `@${login}`);
   const verdict = sentenceAsMarkdown(verdictText(report));
   return [
-    ...(verdict === '' ? [] : [verdict, '']),
-    `**${escapeMarkdown(cluster)} has ${plural(news.length, 'new failure')}.** ${mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`}`,
+    `${verdict === '' ? '' : `${verdict} `}**${escapeMarkdown(cluster)} has ${plural(news.length, 'new failure')}.** ${mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`}`,
     '',
     ...news
       .slice(0, MAX_LISTED)

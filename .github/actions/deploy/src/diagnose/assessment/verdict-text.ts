@@ -29,7 +29,10 @@ export function clientSentences(
   if (reads.answer === 'no') return [`${cluster} cannot take reads or writes${because}`];
   const ofReads = reads.answer === 'yes' ? ['Reads work.'] : readSentences(reads);
   if (!isEmptyTableSet(writes.failing)) {
-    const ofOtherWrites = isEmptyTableSet(writes.at_risk) ? [] : ['Other writes may fail too.'];
+    const ofOtherWrites = [
+      ...(writes.failing === 'all' ? ['INSERTs and loads fail.'] : []),
+      ...(isEmptyTableSet(writes.at_risk) ? [] : ['Other writes may fail too.']),
+    ];
     return [`${cluster} cannot take writes${onlyFor('into', writes.failing)}${because}`, ...ofOtherWrites, ...ofReads];
   }
 
