@@ -6,6 +6,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   // They need the commits of earlier releases.
   'compiler/back/since-release',
   'features/install/{migrate,update,update-plan}',
+  'report/words-of-0.10.0',
   // They need programs that `.ci/run` installs, such as fish, OpenSSH, Java or Prometheus.
   'base/{pasted-commands,quote}',
   'cli/{github-commands,trust,user-keys}',

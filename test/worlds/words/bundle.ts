@@ -1,0 +1,98 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { build, type Plugin } from 'esbuild';
+import { type OldRelease, unpackRelease } from '../../old-release.ts';
+import type { playScene } from './player.ts';
+
+export interface Player {
+  readonly playScene: typeof playScene;
+}
+
+const HERE = import.meta.dirname;
+const SOURCES = '.github/actions/deploy/src';
+
+/** The functions of the program that wire.ts replaces, by their file. */
+const REPLACED: Readonly<Record<string, readonly string[]>> = {
+  'base/run-program.ts': ['runProgram'],
+  'features/history/traces.ts': ['readMachineTraces'],
+  'planner/prove/prove.ts': ['provePlan'],
+  'remote/machine/observation/observation.ts': ['parseObservedMachine', 'readMachineStateCommand'],
+  'remote/machine/observation/probe.ts': ['parseProbeAnswer', 'probeCommand'],
+  'remote/machine/records/history.ts': ['readAuditRecordsCommand', 'splitAuditRecords', 'writeTaskRecord'],
+  'remote/machine/session/session.ts': ['openMachineSession'],
+  'remote/ssh/connection.ts': ['openSshConnection'],
+  'remote/ssh/tcp.ts': ['dialTcp'],
+  'remote/starrocks/nodes/node-http.ts': ['httpGet'],
+  'remote/starrocks/session/client.ts': ['connectSql'],
+  'run/simulate-clients.ts': ['startSimulatedClients'],
+};
+
+/** The bundle gets none of these, so a function that is missing above fails, and starts no login or program. */
+const NETWORK = /^(?:ssh2|node:(?:child_process|dns|https?|tls))$/;
+
+const onSite = (root: string): Plugin => ({
+  name: 'on-site',
+  setup({ onLoad, onResolve }) {
+    const sources = join(root, SOURCES);
+    const text = JSON.stringify;
+    const made = (contents: string) => ({ contents, resolveDir: HERE });
+
+    onResolve({ filter: /^#deploy\// }, ({ path }) => ({ path: path.replace('#deploy', sources) }));
+    onResolve({ filter: /^#compiler\// }, ({ path }) => ({ path: path.replace('#compiler', join(root, 'compiler')) }));
+
+    onResolve({ filter: /^\..*\.ts$/ }, ({ path, importer }) => {
+      const file = resolve(dirname(importer), path).slice(sources.length + 1);
+      return importer.startsWith(sources) && file in REPLACED ? { path: file, namespace: 'wire' } : null;
+    });
+    onLoad({ filter: /./, namespace: 'wire' }, ({ path }) =>
+      made(`export * from ${text(join(sources, path))}; export { ${REPLACED[path]} } from './wire.ts';`),
+    );
+
+    onResolve({ filter: /^node:timers\/promises$/ }, ({ path }) => ({ path, namespace: 'clock' }));
+    onLoad({ filter: /./, namespace: 'clock' }, () =>
+      made("import { timers } from './clock.ts'; export const { setTimeout, setImmediate } = timers;"),
+    );
+
+    onResolve({ filter: NETWORK }, ({ path }) => ({ path, namespace: 'nothing' }));
+    onLoad({ filter: /./, namespace: 'nothing' }, () => made('module.exports = { utils: {} };'));
+  },
+});
+
+/**
+ * Bundles the program so that it works at a simulated site, and loads it.
+ * @param root a checkout of the program, of this version or another one
+ */
+export async function loadPlayer(root = join(HERE, '../../..')): Promise<Player> {
+  const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-words-'));
+  const outfile = join(folder, 'player.cjs');
+  try {
+    await build({
+      entryPoints: [join(HERE, 'player.ts')],
+      outfile,
+      bundle: true,
+      platform: 'node',
+      format: 'cjs',
+      loader: { '.sh': 'text', '.lua': 'text', '.yml': 'text', '.md': 'text' },
+      inject: [join(HERE, 'clock.ts')],
+      nodePaths: [join(HERE, '../../../node_modules')],
+      plugins: [onSite(resolve(root))],
+      logLevel: 'error',
+    });
+    return createRequire(outfile)(outfile);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** Loads an earlier version of the program from git. */
+export async function loadPlayerOfVersion(version: OldRelease): Promise<Player> {
+  const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-version-'));
+  try {
+    unpackRelease(version, folder);
+    return await loadPlayer(folder);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}

@@ -1,0 +1,253 @@
+/** Holds what screens say against the truth of their site, and against each other. */
+import { type Claim, type ClientClaim, type Reading, readScreen } from './reading.ts';
+import type { Command, Moment, Screen } from './screen.ts';
+import { containerOf, hasQuorum, isRunning, listens, type Node, type Site } from './site.ts';
+import {
+  type Access,
+  type ClientResults,
+  canCreateTable,
+  clientResults,
+  hasDeclaredDefinition,
+  isInPlainSight,
+  isLed,
+  resultsWithout,
+} from './truth.ts';
+
+export interface Complaint {
+  /** `false:` and the kind of a claim, `omits:` and a fact, `vague`, `exit-code`, `disagrees` or `unreadable`. */
+  readonly kind: string;
+  readonly screen: Screen;
+  readonly why: string;
+}
+
+type Objection = Omit<Complaint, 'screen'>;
+
+const ACCESSES: readonly Access[] = ['reads', 'writes'];
+
+const tablesWhere = (results: ClientResults, access: Access, ...wanted: readonly string[]): string[] =>
+  Object.keys(results[access]).filter(table => wanted.includes(results[access][table] ?? ''));
+
+const worksFully = (results: ClientResults, accesses = ACCESSES): boolean =>
+  accesses.every(access => tablesWhere(results, access, 'fails', 'flaky').length === 0);
+
+/** The truth of a site, with the outcome of each machine's death computed when it is first needed. */
+class Truth {
+  readonly site: Site;
+  readonly now: ClientResults;
+  readonly #withoutByHost = new Map<string, ClientResults>();
+
+  constructor(site: Site) {
+    this.site = site;
+    this.now = clientResults(site);
+  }
+
+  without(host: string): ClientResults {
+    const results = this.#withoutByHost.get(host) ?? resultsWithout(this.site, host);
+    this.#withoutByHost.set(host, results);
+    return results;
+  }
+
+  /** Whether the death of this machine ends something that clients can do now. */
+  costs(host: string, accesses: readonly Access[]): boolean {
+    return accesses.some(access =>
+      tablesWhere(this.without(host), access, 'fails').some(table => this.now[access][table] !== 'fails'),
+    );
+  }
+}
+
+function isClientClaimTrue({ access, says, tables }: ClientClaim, { now }: Truth): boolean {
+  if (says === 'flaky') return true;
+  const fitting = tablesWhere(now, access, says);
+  if (typeof tables === 'string') return fitting.length === Object.keys(now[access]).length;
+  return tables.names.every(name => fitting.includes(name)) && tables.names.length + tables.unnamed <= fitting.length;
+}
+
+/** An FE that waits for a quorum has a process, but no open port. It may count as running, or as down. */
+function isCountTrue({ noun, state, count, total, host }: Extract<Claim, { kind: 'count' }>, site: Site): boolean {
+  const nodes = site.nodes.filter(
+    node => (node.kind === 'be') === (noun === 'BE') && (host ?? node.host) === node.host,
+  );
+  const countOf = (fits: (node: Node) => boolean): number => nodes.filter(fits).length;
+  const running = countOf(node => isRunning(site, node));
+  const listening = countOf(node => listens(site, node));
+  const blacklisted = countOf(({ id }) =>
+    Object.values(site.frontends).some(({ blacklist }) => blacklist.includes(id)),
+  );
+
+  const isTrue = {
+    run: listening <= count && count <= running,
+    answer: count <= running,
+    down: count <= nodes.length - listening,
+    blacklisted: count <= blacklisted,
+  };
+  return isTrue[state] && (total ?? nodes.length) === nodes.length;
+}
+
+function isRunClaimTrue({ state, release, position }: Extract<Claim, { kind: 'run' }>, site: Site): boolean {
+  const { run, nodes } = site;
+  if (run === null || (state === 'in progress') !== (run.state === 'alive')) return false;
+  // A second run counts only the nodes that the first one has left.
+  if (run.state === 'failed') return (release ?? run.release) === run.release;
+  if (release !== run.release) return false;
+
+  const done = nodes.filter(node => hasDeclaredDefinition(site, node)).length;
+  return position === null || (position.total === nodes.length && position.first - 1 <= done && done <= position.last);
+}
+
+function isTrue(claim: Claim, truth: Truth): boolean {
+  const { site, now } = truth;
+  const { nodes, run } = site;
+  const hosts = Object.keys(site.machines);
+  const allRun = () => nodes.every(node => listens(site, node));
+  const isHalfDone = () => run !== null && run.state !== 'failed';
+
+  switch (claim.kind) {
+    case 'clients':
+      return isClientClaimTrue(claim, truth);
+    case 'count':
+      return isCountTrue(claim, site);
+    case 'run':
+      return isRunClaimTrue(claim, site);
+    case 'healthy':
+      return allRun() && !isHalfDone();
+    case 'as-declared':
+      return allRun() && !isHalfDone() && nodes.every(node => hasDeclaredDefinition(site, node));
+    case 'all-run':
+      return allRun();
+    case 'no-leader':
+      return !isLed(site);
+    case 'no-quorum':
+      return !hasQuorum(site);
+    case 'leads':
+      return isLed(site) && site.leader === claim.host;
+    case 'machine-down':
+      return nodes.every(node => node.host !== claim.host || !listens(site, node));
+    case 'writes-fail-now':
+      return tablesWhere(now, 'writes', 'fails').length > 0;
+    case 'cannot-create':
+      return !canCreateTable(site, claim.replicas);
+    case 'survives-any-loss':
+      return hosts.every(host => worksFully(truth.without(host)));
+    case 'if-it-fails':
+      if (claim.effect === 'outage') return !worksFully(truth.without(claim.host));
+      return !truth.costs(claim.host, claim.effect === 'nothing' ? ACCESSES : ['reads']);
+    case 'next-failure-stops-writes':
+      // It tells people that they still have time.
+      return (claim.tables ?? Object.keys(now.writes)).every(table => now.writes[table] !== 'fails');
+    case 'begun-by':
+      return run?.state === 'failed' || run?.actor === claim.actor;
+    case 'not-checked':
+      return run?.state === 'alive';
+    case 'without-run':
+      // Only runs start containers here. Docker counts its own restarts.
+      if (claim.event === 'restarted')
+        return nodes.some(node => node.key === claim.key && containerOf(site, node)?.restarts !== 0);
+      return run?.stopped.includes(claim.key) !== true;
+    case 'foreign-program':
+    case 'setting-without-run':
+    case 'unreadable':
+      return false;
+  }
+}
+
+const describeResults = (results: ClientResults): string =>
+  ACCESSES.map(access => {
+    const troubled = tablesWhere(results, access, 'fails', 'flaky').map(table => `${table} ${results[access][table]}`);
+    return `${access}: ${troubled.join(', ') || 'all work'}`;
+  }).join('; ');
+
+const falseClaims = ({ opening, others }: Reading, truth: Truth): Objection[] =>
+  [...opening, ...others]
+    .filter(claim => !isTrue(claim, truth))
+    .map(({ kind, words }) =>
+      kind === 'unreadable'
+        ? { kind, why: `The judge cannot read "${words}".` }
+        : { kind: `false: ${kind}`, why: `"${words}" is not true (${describeResults(truth.now)}).` },
+    );
+
+const clientClaimsOf = ({ opening }: Reading): (Claim & ClientClaim)[] =>
+  opening.filter(claim => claim.kind === 'clients');
+
+/** Returns the tables among these of which no claim warns. */
+function leftOut(tables: readonly string[], warnings: readonly ClientClaim[]): string[] {
+  const lists = warnings.flatMap(claim => (typeof claim.tables === 'string' ? [] : claim.tables));
+  if (lists.length < warnings.length) return [];
+  const unnamed = lists.reduce((sum, list) => sum + list.unnamed, 0);
+  return tables.filter(table => lists.every(({ names }) => !names.includes(table))).slice(unnamed);
+}
+
+/** An opening must warn of every table whose clients fail. It may say "may fail" only if it cannot know. */
+function omittedFailures(reading: Reading, { site, now }: Truth): Objection[] {
+  return ACCESSES.flatMap(access => {
+    const warnings = clientClaimsOf(reading).filter(claim => claim.access === access && claim.says !== 'works');
+    const omitted = leftOut(tablesWhere(now, access, 'fails', 'flaky'), warnings);
+    if (omitted.length > 0)
+      return {
+        kind: `omits: ${access}`,
+        why: `The opening does not say that ${access} fail (${describeResults(now)}).`,
+      };
+
+    // Nothing shows for how long an FE without a leader will still answer queries.
+    const isKnowable = isInPlainSight(site) && (access === 'writes' || isLed(site));
+    const certain = warnings.filter(({ says }) => says === 'fails');
+    const isVague = leftOut(tablesWhere(now, access, 'fails'), certain).length > 0;
+    return isKnowable && isVague
+      ? { kind: 'vague', why: `Everything shows that ${access} fail, but the opening only says that they may.` }
+      : [];
+  });
+}
+
+/** An open run leaves its record on the machines of the FEs. `look` reads no records. */
+function omittedRun({ command }: Screen, { opening, others, text }: Reading, { site }: Truth): Objection[] {
+  const { run, nodes, deadHosts, hidden } = site;
+  const isOnRecord = nodes.some(({ kind, host }) => kind !== 'be' && ![...deadHosts, ...hidden.ssh].includes(host));
+  if (run === null || run.state === 'failed' || !isOnRecord || command === 'look') return [];
+
+  const isNamed =
+    command === 'history'
+      ? text.includes(`${run.actor}@laptop`)
+      : [...opening, ...others].some(({ kind }) => kind === 'run' || kind === 'not-checked');
+  return isNamed ? [] : [{ kind: 'omits: run', why: `It does not name the ${run.state} run of ${run.actor}.` }];
+}
+
+function wrongExitCode({ exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
+  const fails = ACCESSES.some(access => tablesWhere(now, access, 'fails').length > 0);
+  const hasChecked = opening.every(({ kind }) => kind !== 'not-checked');
+  return exitCode === 0 && fails && hasChecked
+    ? [{ kind: 'exit-code', why: `It ends with 0 (${describeResults(now)}).` }]
+    : [];
+}
+
+/** These commands see the cluster in the same way, and so must use the same words. */
+const ALIKE: readonly Command[] = ['status', 'verify', 'drift', 'diagnose'];
+
+/** Returns the sentences that warn clients. "Healthy", "as declared" and "takes reads and writes" all warn of nothing. */
+const warningsOf = (reading: Reading) => clientClaimsOf(reading).filter(({ says }) => says !== 'works');
+
+function disagreement(first: Reading, [{ command }, reading]: readonly [Screen, Reading], site: Site): Objection[] {
+  const isAlike = ALIKE.includes(command);
+  if (!isAlike && !(command === 'look' && isInPlainSight(site) && isLed(site))) return [];
+
+  const gist = (one: Reading): string =>
+    JSON.stringify(warningsOf(one).map(({ words, ...meaning }) => (isAlike ? words : meaning)));
+  return gist(first) === gist(reading)
+    ? []
+    : [{ kind: 'disagrees', why: `It says ${gist(reading)}, and another screen ${gist(first)}.` }];
+}
+
+export function judgeMoment({ site, screens }: Moment): Complaint[] {
+  const truth = new Truth(site);
+  const readings = screens.map(screen => [screen, readScreen(screen)] as const);
+  const [, first] = readings.find(([{ command }]) => ALIKE.includes(command)) ?? [];
+
+  return readings.flatMap(([screen, reading]) => {
+    const givesVerdict = screen.command !== 'history';
+    const objections = [
+      ...falseClaims(reading, truth),
+      ...omittedRun(screen, reading, truth),
+      ...(givesVerdict ? [...omittedFailures(reading, truth), ...wrongExitCode(screen, reading, truth)] : []),
+      ...(first === undefined ? [] : disagreement(first, [screen, reading], site)),
+    ];
+    return objections.map(objection => ({ ...objection, screen }));
+  });
+}
