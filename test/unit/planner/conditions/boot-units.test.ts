@@ -61,7 +61,7 @@ describe('the script of the boot units', () => {
   });
 
   it('stops no node if only its unit is stopped, while the machine runs on', async () => {
-    machine.fakeCommand('systemctl', 'echo degraded; exit 1');
+    machine.fakeCommand('systemctl', '[ "$1" = is-enabled ] || { echo degraded; exit 1; }');
     expect([await run('stop'), machine.calls]).toEqual([0, []]);
   });
 
