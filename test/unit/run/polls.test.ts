@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { awaitNodes } from '#deploy/planner/rules/nodes/start-nodes.ts';
@@ -8,7 +8,7 @@ import { type ClusterView, readOnlyView } from '#deploy/planner/world/cluster-vi
 import type { PlannerDecision } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { converge } from '#deploy/run/converge.ts';
-import type { ObservationScope } from '#deploy/run/converge-types.ts';
+import { FRESH_MS, type ObservationScope } from '#deploy/run/converge-types.ts';
 import { PollSchedule } from '#deploy/run/polls.ts';
 import { cluster, deployed, everything, meets, stopped } from '../planner/plan/worlds.ts';
 import { ModelFleet } from './model-fleet.ts';
@@ -57,6 +57,36 @@ describe('a wait of one minute', () => {
 
     expect(Object.keys(observationsInAMinute(wait, healthy))).toEqual(['everything']);
   });
+});
+
+it('a gate gets new answers after a slow change of settings, and new blacklists after each stop', async () => {
+  const desired = cluster([{}, {}, {}], { version: '3.3.19' });
+  const fleet = new ModelFleet(desired, meets(desired, deployed(three)));
+  const { observe, run } = fleet;
+  const events: (ObservationScope | 'stop' | undefined)[] = [];
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  fleet.observe = (before, scope) => {
+    events.push(scope);
+    return observe(before, scope);
+  };
+  fleet.run = operation => {
+    nowMs += FRESH_MS + 1;
+    if (operation.kind === 'activate') events.push('stop');
+    return run(operation);
+  };
+
+  await converge(desired, fleet, fleet.world, everything, {
+    approved: null,
+    onProgress() {},
+    signal: new AbortController().signal,
+  });
+
+  const beside = (offset: number) => events.filter((_, at) => events[at - offset] === 'stop');
+  const whole = expect.not.objectContaining({ poll: expect.anything() });
+  expect(beside(-1)).toEqual(Array(6).fill(whole));
+  expect(beside(1)).toMatchObject(Array(6).fill({ probedHosts: 'all' }));
 });
 
 describe('after the first BE has restarted', () => {

@@ -39,7 +39,7 @@ import {
   isErrorOfStarRocks,
   isTransientFailure,
 } from '../remote/starrocks/session/sql-failure.ts';
-import type { FleetOperations, ObservationScope } from './converge-types.ts';
+import { type FleetOperations, FRESH_MS, type ObservationScope } from './converge-types.ts';
 import { RecoveryObserver } from './recovery-observer.ts';
 
 export interface ClusterMachinesOptions {
@@ -71,6 +71,8 @@ export class ClusterMachines implements FleetOperations {
   readonly #signal: AbortSignal | undefined;
   readonly #request: RunRequest;
   #lastObserved: Pick<World, 'hosts' | 'cluster'> | null = null;
+  /** When the rows of `#lastObserved` were read; null once an operation may have changed them. */
+  #rowsReadAtMs: number | null = null;
   /** Warnings about operations that have done only a part of their work. */
   readonly notes: string[] = [];
   /** The statements that have changed settings of running nodes since the last observation. */
@@ -222,6 +224,8 @@ export class ClusterMachines implements FleetOperations {
       ...this.connections.withUnseenNodesAsUnknown(Object.fromEntries(observedMachines)),
     };
 
+    const rowsReadAtMs = performance.now();
+
     // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
     const hostsWithNewPort = probedHosts.filter(host => hasBePortChanged(host, before.cluster, cluster));
     const [answersAtNewPort, keepalivedAnswers] = await Promise.all([
@@ -252,6 +256,7 @@ export class ClusterMachines implements FleetOperations {
 
     const recovery = await this.#recovery?.observe(this.#viewOf(world));
     this.#lastObserved = world;
+    if (asksFor('rows')) this.#rowsReadAtMs = rowsReadAtMs;
     return { ...world, ...switches, ...blacklists, ...(recovery !== undefined && { recovery }) };
   }
 
@@ -267,9 +272,10 @@ export class ClusterMachines implements FleetOperations {
   }
 
   async run(operation: Operation, then: 'more' | 'observe', onProgress?: (progress: string) => void): Promise<void> {
+    const freshRows = this.#takeFreshRows();
     if (operation.kind === 'sql') {
       await this.#confirmCluster();
-      return this.#applyStatement(operation.statement, onProgress);
+      return this.#applyStatement(operation.statement, freshRows, onProgress);
     }
 
     if (operation.kind === 'tryVolume') {
@@ -292,8 +298,15 @@ export class ClusterMachines implements FleetOperations {
     if (this.lockedHosts.has(operation.host) && !this.notes.includes(note)) this.notes.push(note);
   }
 
+  /** Returns the rows of the last observation if they are fresh, and only for the first operation after it. */
+  #takeFreshRows(): World['cluster'] {
+    const isFresh = this.#rowsReadAtMs !== null && performance.now() - this.#rowsReadAtMs <= FRESH_MS;
+    this.#rowsReadAtMs = null;
+    return (isFresh && this.#lastObserved?.cluster) || NOT_READ;
+  }
+
   /**
-   * A statement looks for the leader anew, at any FE that was reached. If one of those machines has the metadata of another
+   * A statement may look for the leader anew, at any FE that was reached. If one of those machines has the metadata of another
    * cluster, this makes sure that the search ends in the cluster for which the plan was made.
    * @throws DeployError E_FOREIGN_CLUSTER_ID
    */
@@ -329,7 +342,11 @@ export class ClusterMachines implements FleetOperations {
     this.notes.push(...losses.map(loss => `${capitalize(loss)}. ${RAISE_BY_HAND}`));
   }
 
-  async #applyStatement(statement: SqlStatement, onProgress?: (progress: string) => void): Promise<void> {
+  async #applyStatement(
+    statement: SqlStatement,
+    freshRows: World['cluster'],
+    onProgress?: (progress: string) => void,
+  ): Promise<void> {
     if ('jobs' in statement) {
       const rows = this.#lastObserved?.cluster;
       return this.liveCluster.loads.apply(statement, rows?.known === true ? rows.value.leader : null);
@@ -338,7 +355,7 @@ export class ClusterMachines implements FleetOperations {
     if (statement.kind === 'raiseCounters') return this.#raiseCounters(statement.counters);
 
     try {
-      await this.liveCluster.statements.apply(statement, { onProgress, signal: this.#signal });
+      await this.liveCluster.statements.apply(statement, { onProgress, signal: this.#signal }, freshRows);
       if (statement.kind === 'setSettings') this.#settingsSentSinceObservation.push(statement);
     } catch (error) {
       // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not

@@ -7,6 +7,9 @@ import type { Operation } from '../planner/world/operation.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 
+/** For this long, an answer of the cluster counts as fresh. After that, the run asks again before it acts on it. */
+export const FRESH_MS = 1000;
+
 /** The machines and nodes to observe again. */
 export interface ObservationScope {
   readonly machines: 'all' | readonly string[];

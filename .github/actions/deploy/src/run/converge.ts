@@ -20,8 +20,14 @@ import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
 import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
-import type { ConvergeOptions, FleetOperations, ObservationScope, StepRecord } from './converge-types.ts';
-import { everythingAfter, onlyTogglesRepair, PollSchedule, scopeAfterWave } from './polls.ts';
+import {
+  type ConvergeOptions,
+  type FleetOperations,
+  FRESH_MS,
+  type ObservationScope,
+  type StepRecord,
+} from './converge-types.ts';
+import { everythingAfter, onlyTogglesRepair, PollSchedule, scopeAfterSteps } from './polls.ts';
 import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
 import {
   addNodeDiagnosisToProblem,
@@ -46,9 +52,6 @@ export interface ConvergeResult {
 
 type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
 type Wave = Extract<PlannerDecision, { kind: 'wave' }>;
-
-/** If the listing of loads takes longer, the nodes are observed again before a step starts. */
-const FRESH_MS = 1000;
 
 /**
  * The deploy loop: observes the cluster, asks the planner for the next steps, and runs them, until the planner is done.
@@ -93,6 +96,8 @@ class ConvergeLoop {
   #world: World;
   /** Whether the last observation covered everything. A partial one may only switch tablet repair. */
   #isWorldFullyObserved = true;
+  /** When the last observation ended that was no poll. */
+  #askedEverythingAtMs = Number.NEGATIVE_INFINITY;
   /** Whether the run has asked for everything since its wait timed out. Polls alone may miss the end of a wait. */
   #hasLookedAfterTimeout = false;
   /** Whether the machines that stopped answering have already been retried since the last steps ran. */
@@ -290,9 +295,11 @@ class ConvergeLoop {
     // If an operation still runs after a cancellation, observe no machine: a busy one would not answer until it ends.
     const isStillRunning = this.#records.some(record => record.outcome === 'running');
     const hasSucceeded = problems.length === 0 && !signal.aborted;
-    const scope = hasSucceeded ? scopeAfterWave(decision) : everythingAfter(steps);
+    const scope = hasSucceeded ? scopeAfterSteps(steps) : everythingAfter(steps);
     await this.#observe(isStillRunning ? { machines: [], probedHosts: [] } : scope);
-    if (scope.poll !== undefined) this.#isWorldFullyObserved = false;
+    // Steps that have changed only settings leave the other answers true, for as long as these are fresh.
+    const keepsFreshAnswers = scope.replicas === 'keep' && performance.now() - this.#askedEverythingAtMs <= FRESH_MS;
+    if (scope.poll !== undefined && !keepsFreshAnswers) this.#isWorldFullyObserved = false;
 
     if (problems.length === 0 || (decision.isBestEffort && !signal.aborted)) return null;
     if (optional !== true || signal.aborted) return this.#result(problems);
@@ -306,6 +313,7 @@ class ConvergeLoop {
   async #observe(scope: ObservationScope): Promise<void> {
     const observing = this.#fleet.observe(this.#world, scope);
     this.#world = (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, observing)) ?? this.#world;
+    if (scope.poll === undefined) this.#askedEverythingAtMs = performance.now();
   }
 
   /** Tells the planner to skip these optional waits or nodes from now on. */

@@ -1,5 +1,6 @@
 import { WAIT_FOR_LOADS } from '../planner/rules/loads/loads.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
+import type { Operation } from '../planner/world/operation.ts';
 import { type PlannerDecision, type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { ObservationScope } from './converge-types.ts';
 import { nodesBeingWaitedFor } from './waits.ts';
@@ -81,13 +82,19 @@ export const everythingAfter = (steps: readonly Step[]): ObservationScope => ({
   probedHosts: 'all',
 });
 
-/** Returns what to ask for after a wave that has succeeded. A poll is enough where a wait usually follows. */
-export function scopeAfterWave(wave: Extract<PlannerDecision, { kind: 'wave' }>): ObservationScope {
-  if (onlyTogglesRepair(wave)) return { machines: [], probedHosts: [], replicas: 'keep', poll: ['settings'] };
+/** These operations change the FEs' settings for a release change, or their copies on the machines, and nothing else. */
+const changesOnlySettings = (operation: Operation): boolean =>
+  operation.kind === 'sql'
+    ? ['setSwitches', 'setImageWriter'].includes(operation.statement.kind)
+    : ['writeSwitches', 'writeImageGuard'].includes(operation.kind);
 
-  const stopsNodes = stoppedNodes(wave.steps.flatMap(step => step.operations)).size > 0;
-  const hosts = hostsOf(wave.steps);
-  return stopsNodes ? { machines: hosts, probedHosts: hosts, poll: ['rows'] } : everythingAfter(wave.steps);
+/** Returns what to ask for after these steps have succeeded. After a stop, a wait usually follows. */
+export function scopeAfterSteps(steps: readonly Step[]): ObservationScope {
+  const operations = steps.flatMap(step => step.operations);
+  if (operations.every(changesOnlySettings))
+    return { machines: hostsOf(steps), probedHosts: [], replicas: 'keep', poll: ['settings'] };
+
+  return { ...everythingAfter(steps), ...(stoppedNodes(operations).size > 0 && { poll: ['rows'] }) };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
@@ -39,9 +39,17 @@ export class LiveStatements {
     this.#probes = probes;
   }
 
-  /** Carries out one planned SQL step on the cluster. @throws DeployError E_NO_FE, or the error of the statement */
-  async apply(statement: Exclude<SqlStatement, LoadStatement>, watcher?: ProgressAndAbortOptions): Promise<void> {
-    const rows = await this.#members.readRows({ hosts: {}, cluster: unknownWithReason('') });
+  /**
+   * Carries out one planned SQL step on the cluster.
+   * @param freshRows the cluster's members, if they were read just now
+   * @throws DeployError E_NO_FE, or the error of the statement
+   */
+  async apply(
+    statement: Exclude<SqlStatement, LoadStatement>,
+    watcher?: ProgressAndAbortOptions,
+    freshRows: World['cluster'] = NOT_READ,
+  ): Promise<void> {
+    const rows = freshRows.known ? freshRows : await this.#members.readRows({ hosts: {}, cluster: NOT_READ });
     const leader = rows.known ? (rows.value.leader ?? rows.value.answering_fe) : null;
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
     if (statement.kind === 'awaitLoads') {

@@ -155,7 +155,8 @@ export class RunningLoadsWaiter {
     while (first === null && !isOver()) first = await sleep(pollMs).then(() => read(null));
     let left = (first ?? []).filter(({ id }) => !this.#overdue.has(id));
     while (left.length > 0 && !isOver()) {
-      await sleep(pollMs);
+      // A load that has lasted long is not asked about as often.
+      await sleep(Math.min(Math.max(pollMs, (performance.now() - began) / 4), 8 * pollMs));
       const before = new Set(left.map(({ id }) => id));
       left = ((await read(databasesOf(left))) ?? left).filter(({ id }) => before.has(id));
       const [oldest] = left;

@@ -44,7 +44,7 @@ async function connectionsForDistance(sql: SqlConnection): Promise<number> {
   let roundTripMs = Number.POSITIVE_INFINITY;
   for (let tries = 0; tries < 5; tries += 1) {
     const began = performance.now();
-    await sql.query(FORWARD_TO_LEADER);
+    await (sql.ping?.() ?? sql.query(FORWARD_TO_LEADER));
     roundTripMs = Math.min(roundTripMs, performance.now() - began);
   }
   return Math.ceil(roundTripMs / WORK_PER_TABLE_MS);
