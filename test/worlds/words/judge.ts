@@ -10,6 +10,7 @@ import {
   hasDeclaredDefinition,
   isInPlainSight,
   isLed,
+  isListedAlive,
   resultsWithout,
 } from './truth.ts';
 
@@ -124,6 +125,8 @@ function isTrue(claim: Claim, truth: Truth): boolean {
       return nodes.every(node => node.host !== claim.host || !listens(site, node));
     case 'writes-fail-now':
       return tablesWhere(now, 'writes', 'fails').length > 0;
+    case 'replicas-missing':
+      return site.lagging.length > 0 || nodes.some(node => node.kind === 'be' && !isListedAlive(site, node));
     case 'cannot-create':
       return !canCreateTable(site, claim.replicas);
     case 'survives-any-loss':

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import type { OldRelease } from '../../old-release.ts';
 import { loadPlayer, loadPlayerOfVersion, type Player } from './bundle.ts';
 import { type Complaint, judgeMoment } from './judge.ts';
-import { type Scene, scenes } from './scene.ts';
+import { QUIET_DAY, type Scene, scenes } from './scene.ts';
 import { complaintsIn, describeComplaint, shrink, topicOf } from './search.ts';
 
 const text = { type: 'string' } as const;
@@ -55,5 +55,7 @@ async function search(player: Player): Promise<number> {
 }
 
 const player = await (values.version === undefined ? loadPlayer() : loadPlayerOfVersion(values.version as OldRelease));
-const wrong = await (values.scene === undefined ? search(player) : show(player, JSON.parse(values.scene)));
+const wrong = await (values.scene === undefined
+  ? search(player)
+  : show(player, { ...QUIET_DAY, ...JSON.parse(values.scene) }));
 process.exitCode = wrong > 0 ? 1 : 0;

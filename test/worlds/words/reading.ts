@@ -30,7 +30,7 @@ type Meaning =
     }
   | { readonly kind: 'leads'; readonly host: string }
   | { readonly kind: 'if-it-fails'; readonly host: string; readonly effect: 'nothing' | 'only-writes' | 'outage' }
-  | { readonly kind: 'writes-fail-now' }
+  | { readonly kind: 'writes-fail-now' | 'replicas-missing' }
   | { readonly kind: 'machine-down'; readonly host: string }
   | {
       readonly kind: 'run';
@@ -100,23 +100,31 @@ const both = (says: ClientClaim['says']): ClientClaim[] => [
 const NO_CLAIM_OF_NODES =
   '(?:does|do) not answer|(?:is|are) slow to answer|(?:has|have) no free connection|answers? with an error|(?:is|are) not in service';
 
+const SOME_NODES = '(?:the|\\d+|\\d+ of \\d+) (?:FE|BE)s?';
+const SUBJECT = `(?<nodes>${SOME_NODES}(?: and ${SOME_NODES})?)(?: on (?<host>${HOST}))?`;
+
+/** Reads `the FE and 2 BEs on 10.0.0.3`, or `1 of 3 FEs and 2 of 3 BEs`. */
+const nodesInState = ({ nodes = '', host, state }: Groups): Meaning[] =>
+  [...nodes.matchAll(/(the|\d+)(?: of (\d+))? (FE|BE)/g)].map(([, count, total, noun]) => ({
+    kind: 'count',
+    noun: noun as NodeNoun,
+    state: state as NodeWord,
+    count: count === 'the' ? 1 : Number(count),
+    total: total === undefined ? null : Number(total),
+    ...(host !== undefined && { host }),
+  }));
+
 const CAUSES: readonly Rule[] = [
-  rule(`(?:the|an?) (?<noun>FE|BE) on (?<host>${HOST}) is (?<state>down|blacklisted)`, ({ noun, host = '', state }) => [
-    { kind: 'count', noun: noun as NodeNoun, state: state as NodeWord, count: 1, total: null, host },
-  ]),
-  rule(
-    '(?<count>\\d+) of (?<total>\\d+) (?<noun>FE|BE)s? (?:is|are) (?<state>down|blacklisted)',
-    ({ noun, state, count, total }) => [
-      { kind: 'count', noun: noun as NodeNoun, state: state as NodeWord, count: Number(count), total: Number(total) },
-    ],
-  ),
-  rule(`(?:(?:the|an?) (?:FE|BE) on ${HOST}|\\d+ of \\d+ (?:FE|BE)s?) (?:${NO_CLAIM_OF_NODES})`),
+  rule(`${SUBJECT} (?:is|are) (?<state>down|blacklisted)`, nodesInState),
+  rule(`${SUBJECT} (?:${NO_CLAIM_OF_NODES})`),
   rule('no FE leads', just({ kind: 'no-leader' })),
   rule('the FEs have no quorum', just({ kind: 'no-quorum' })),
-  rule('no FE shows a leader|the health check [\\w-]+ fails|the tablets could not be read'),
+  rule('replicas are missing|\\d+ tablets? (?:is|are) unhealthy', just({ kind: 'replicas-missing' })),
+  rule('no FE shows a leader|no FE was reached|the health check [\\w-]+ fails|the tablets could not be read'),
 ];
 
-const because = ({ cause = '' }: Groups): Meaning[] => cause.split(', and ').flatMap(one => meaningBy(CAUSES, one));
+const because = ({ cause = '' }: Groups): Meaning[] =>
+  cause.split(/, (?:and )?/).flatMap(one => meaningBy(CAUSES, one));
 
 /** Reads `All 3 FEs and 3 BEs`, `the FE and the BE`, or `2 of 3 FEs and 1 of 3 BEs`. */
 function counts({ nodes = '', verb = '', none }: Groups): Meaning[] {
@@ -145,6 +153,11 @@ const OPENING: readonly Rule[] = [
     clients('writes', groups['verb'] === 'may fail' ? 'flaky' : 'fails', groups['tables']),
     ...because(groups),
   ]),
+  rule(`It is not known whether ${CLUSTER} takes reads and writes: (?<cause>.*)`, groups => [
+    ...both('flaky'),
+    ...because(groups),
+  ]),
+  rule('INSERTs and loads fail', just(clients('writes', 'fails', undefined))),
   rule(`${CLUSTER} takes reads and writes`, () => both('works')),
   rule(`${CLUSTER} takes reads and writes, but (?<cause>.*)`, groups => [...both('works'), ...because(groups)]),
   rule(`${CLUSTER} is degraded: (?<cause>.*)`, because),
@@ -161,7 +174,7 @@ const OPENING: readonly Rule[] = [
     `(?:${CLUSTER}: )?(?<nodes>${NODES}(?: and ${NODES})?) (?<verb>runs?|answers?)(?:, none on (?<none>${HOSTS}))?`,
     counts,
   ),
-  rule(RUN, runClaim),
+  rule(`(?:${CLUSTER}: )?${RUN}`, runClaim),
   rule('(?<actor>\\w+)@laptop began it at .*', ({ actor = '' }) => [{ kind: 'begun-by', actor }]),
   rule(`${CLUSTER} is healthy`, just({ kind: 'healthy' }, ...both('works'))),
   rule(`${CLUSTER} (?:changed .* and )?is as declared`, just({ kind: 'as-declared' })),
@@ -173,11 +186,15 @@ const OPENING: readonly Rule[] = [
   rule(`${CLUSTER} was not checked: another run is changing it`, just({ kind: 'not-checked' })),
   // The rest says what a command has done or would do, or only points at the lines below.
   rule(`${CLUSTER}: it is not known whether an FE leads`),
-  rule(`${CLUSTER} (?:is unhealthy|has \\d+ unhealthy .*|differs from cluster\\.yaml|changed on \\d+ of \\d+ hosts?)`),
+  rule(
+    `${CLUSTER} (?:needs attention(?: on \\S+)?|is unhealthy|has \\d+ unhealthy .*|differs from cluster\\.yaml|changed on \\d+ of \\d+ hosts?)`,
+  ),
   rule(
     `(?:${CLUSTER}: )?(?:[Ss]tatus|[Vv]erify|[Dd]rift|[Dd]eploy) (?:failed(?: on \\S+)?|refused, nothing was changed)`,
   ),
-  rule(`(?:${CLUSTER}: |The next deploy |A deploy )(?:${CHANGES}|nothing can be done now)`),
+  rule(
+    `(?:${CLUSTER}: |The next deploy |A deploy )(?:${CHANGES}|nothing can be done now|a deploy has no step left, and only ends that run)`,
+  ),
   rule(`${CLUSTER}: \\S+/starrocks-.* do(?:es)? not work`),
   rule(
     '\\d+ changes? (?:is|are) (?:not deployed: .*|left for later)|Takes about .*|Nothing was changed|Done(?: in part)?',
@@ -197,10 +214,14 @@ const plainText = (text: string): string =>
 
 const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim();
 
-/** Returns the paragraph by which a person decides. A log ends with it, and the other forms begin with it. */
-function openingOf(form: Screen['form'], text: string): string {
-  const paragraphs = text.trim().split(/\n\n+/);
-  return oneLine(paragraphs.at(form === 'log' ? -1 : 0) ?? '');
+/** Returns the text by which a person decides: the first paragraph, the last one of a log, or all above a summary's advice. */
+function openingOf(form: Screen['form'], printed: string): string {
+  const paragraphs = printed.trim().split(/\n\n+/);
+  if (form === 'terminal' || form === 'log') return oneLine(paragraphs.at(form === 'log' ? -1 : 0) ?? '');
+
+  const end = paragraphs.findIndex((text, at) => at > 0 && !/^[\w]/.test(text));
+  const sentences = paragraphs.slice(0, end < 0 ? undefined : end).map(text => plainText(text).replace(/\.?$/, '.'));
+  return printed === '' ? '' : oneLine(sentences.join(' '));
 }
 
 function readOpening(opening: string, rest: string): Claim[] {
@@ -209,7 +230,10 @@ function readOpening(opening: string, rest: string): Claim[] {
     // A terminal cuts a long opening short. It may also just quote a problem that has its own lines below.
     if (words.endsWith('…') && words !== sentences[0]) return [];
     const meanings = meaningBy(OPENING, words);
-    const quotesProblem = meanings[0] === UNREADABLE && rest.includes(words.replace(/^analytics: (?:\S+: )?/, ''));
+    const quotesProblem =
+      meanings[0] === UNREADABLE &&
+      opening.includes('analytics: ') &&
+      rest.includes(words.replace(/^analytics: (?:\S+: )?/, ''));
     return quotesProblem ? [] : meanings.map(meaning => ({ ...meaning, words }));
   });
 }
@@ -225,7 +249,7 @@ const here = (noun: NodeNoun, state: NodeWord, count: number, host = ''): Meanin
 
 const FE_CELLS = (host: string): Rule[] => [
   rule('leader', just({ kind: 'leads', host })),
-  rule('follower|observer|full|failing|slow', just(here('FE', 'answer', 1, host))),
+  rule('follower|observer|full|failing|slow|unused', just(here('FE', 'answer', 1, host))),
   rule('down', just(here('FE', 'down', 1, host))),
   rule('no quorum', just({ kind: 'no-quorum' })),
   rule('unknown|'),
@@ -233,10 +257,10 @@ const FE_CELLS = (host: string): Rule[] => [
 
 const BE_CELLS = (host: string): Rule[] => [
   rule('(?<count>\\d+)(?: of \\d+)?', ({ count }) => [here('BE', 'run', Number(count), host)]),
-  rule('(?<count>\\d+)(?: of \\d+)?, (?:slow|unknown|blacklisted)', ({ count }) => [
+  rule('(?<count>\\d+)(?: of \\d+)?, (?:slow|unknown|unused|blacklisted)', ({ count }) => [
     here('BE', 'answer', Number(count), host),
   ]),
-  rule('slow', just(here('BE', 'answer', 1, host))),
+  rule('slow|unused', just(here('BE', 'answer', 1, host))),
   rule('(?<state>down|blacklisted)', ({ state }) => [here('BE', state as NodeWord, 1, host)]),
   rule('unknown|'),
 ];
@@ -312,13 +336,13 @@ export interface Reading {
 export function readScreen({ command, form, text: printed }: Screen): Reading {
   const plain = form === 'summary' || form === 'issue' ? plainText(printed) : printed;
   const text = oneLine(plain);
-  const opening = command === 'history' ? '' : openingOf(form, plain);
+  const opening = command === 'history' ? '' : openingOf(form, printed);
 
   const phrases = PHRASES.flatMap(([pattern, meaning]) =>
     [...text.matchAll(pattern)].flatMap(match => meaning(match.groups ?? {}).map(one => ({ ...one, words: match[0] }))),
   );
   return {
-    opening: opening === '' ? [] : readOpening(opening, text.replaceAll(opening, '')),
+    opening: opening === '' ? [] : readOpening(opening, text.replaceAll(opening.replace(/\.$/, ''), '')),
     others: [...readTable(plain), ...phrases],
     text,
   };

@@ -7,8 +7,10 @@ export const complaintsIn = async (player: Player, scene: Scene): Promise<Compla
   (await player.playScene(scene)).flatMap(judgeMoment);
 
 /** Complaints with the same topic usually have the same cause. */
-export const topicOf = ({ kind, screen: { command } }: Complaint): string =>
-  ['look', 'history', 'deploy'].includes(command) ? `${kind} (${command})` : kind;
+export function topicOf({ kind, why, screen: { command } }: Complaint): string {
+  if (kind === 'unreadable') return why.replace(/[\d.]+/g, '');
+  return ['look', 'history', 'deploy'].includes(command) ? `${kind} (${command})` : kind;
+}
 
 const withoutEach = <T>(all: readonly T[]): T[][] => all.map((_, at) => all.toSpliced(at, 1));
 

@@ -91,7 +91,10 @@ const backendRows = (site: Site): Row[] =>
 const heartbeatOf = (site: Site, id: string) => site.heartbeats[site.nodes.find(node => node.id === id)?.key ?? ''];
 
 function statisticRows(site: Site): Row[] {
-  const isGivenUp = (id: string) => site.nowMs - (heartbeatOf(site, id)?.atMs ?? 0) > TOLERATED_MS;
+  const isGivenUp = (id: string): boolean => {
+    const { isAlive = false, atMs = 0 } = heartbeatOf(site, id) ?? {};
+    return !isAlive && site.nowMs - atMs > TOLERATED_MS;
+  };
   const tablets = site.tables.flatMap(table => table.tablets);
   const counts = {
     TabletNum: String(tablets.length),

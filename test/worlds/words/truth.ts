@@ -23,7 +23,7 @@ export type ClientResults = Readonly<Record<Access, Readonly<Record<string, Resu
 
 export const isLed = (site: Site): boolean => site.leader !== null && hasQuorum(site);
 
-const isListedAlive = ({ heartbeats }: Site, { key }: Node): boolean => heartbeats[key]?.isAlive === true;
+export const isListedAlive = ({ heartbeats }: Site, { key }: Node): boolean => heartbeats[key]?.isAlive === true;
 
 /**
  * An FE chooses among the complete replicas on BEs that it takes for alive, and has not blacklisted

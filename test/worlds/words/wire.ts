@@ -8,6 +8,7 @@ import { DeployError } from '#deploy/base/error.ts';
 import type { MachineTraces } from '#deploy/features/history/traces.ts';
 import type { LockOwner, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { parseObservedMachine as parseOutputOfScript } from '#deploy/remote/machine/observation/observation.ts';
+import observeScript from '#deploy/remote/machine/observation/observe.sh';
 import type { ProbeAnswer, ProbeQuestion } from '#deploy/remote/machine/observation/probe.ts';
 import type { TaskRecordFile } from '#deploy/remote/machine/records/history.ts';
 import type { MachineSession, MachineSessionContext } from '#deploy/remote/machine/session/session.ts';
@@ -63,8 +64,17 @@ export async function dialTcp(host: string, port: number): Promise<Duplex> {
 }
 
 export async function connectSql(connect: () => Promise<Duplex>): Promise<SqlConnection> {
-  const session = { host: nodeBehind(await connect()).host, forwards: false };
-  return { query: async statement => answerStatement(currentStage().site, session, statement), close: () => undefined };
+  const stage = currentStage();
+  const node = nodeBehind(await connect());
+  const session = { host: node.host, forwards: false };
+  const startedAt = containerOf(stage.site, node)?.started_at;
+
+  const ping = async (): Promise<void> => {
+    const isOpen = listens(stage.site, node) && containerOf(stage.site, node)?.started_at === startedAt;
+    if (!isOpen) throw new SqlFailure('closed', 'The connection to the FE ended.');
+  };
+  const query = (statement: string) => ping().then(() => answerStatement(stage.site, session, statement));
+  return { ping, query, close: () => undefined };
 }
 
 export async function httpGet(stream: Duplex, { path }: { readonly path: string }) {
@@ -79,6 +89,9 @@ export const readMachineStateCommand = (): string => 'observe';
 export const probeCommand = (): string => 'probe';
 export const readAuditRecordsCommand = (): string => 'history';
 
+/** Until 0.10.0, the script reported a timeout as an empty error. */
+const DOCKER_TIMEOUT = observeScript.includes('no-answer') ? 'no-answer' : '';
+
 export function parseObservedMachine(host: CompiledHost, cluster: ClusterJson): ObservedMachine {
   const { site } = currentStage();
   const machine = site.machines[host.address];
@@ -91,7 +104,7 @@ export function parseObservedMachine(host: CompiledHost, cluster: ClusterJson): 
 
   // The program's own parser decides what it makes of a Docker that has not answered.
   const facts = {
-    'docker-error': '',
+    'docker-error': DOCKER_TIMEOUT,
     machine: `67108864\n${Math.floor(site.nowMs / 1000)}`,
     listening: listeners.map(({ port }) => `00000000 ${port} ${port}\n`).join(''),
     holders: listeners
