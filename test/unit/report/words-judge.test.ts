@@ -13,7 +13,10 @@ beforeAll(async () => {
 
 async function siteWith(trouble: Partial<Scene>, run: Partial<OpenRun> | null = null): Promise<Site> {
   const [{ site } = expect.unreachable()] = await player.playScene({ ...QUIET_DAY, ...trouble });
-  return { ...site, run: run && { state: 'killed', actor: 'ada', release: '4.1.8', stopped: [], ...run } };
+  return {
+    ...site,
+    run: run && { state: 'killed', actor: 'ada', hasOnlyPrepared: false, release: '4.1.8', stopped: [], ...run },
+  };
 }
 
 function complaintsAbout(site: Site, texts: Partial<Record<Command, string>>, exitCode = 1): string[] {

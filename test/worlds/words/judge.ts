@@ -1,7 +1,7 @@
 /** Holds what screens say against the truth of their site, and against each other. */
 import { type Claim, type ClientClaim, type Reading, readScreen } from './reading.ts';
 import type { Command, Moment, Screen } from './screen.ts';
-import { containerOf, hasQuorum, isRunning, listens, type Node, type Site } from './site.ts';
+import { containerOf, hasQuorum, isRunning, listens, type Node, type OpenRun, type Site } from './site.ts';
 import {
   type Access,
   type ClientResults,
@@ -95,12 +95,14 @@ function isRunClaimTrue({ state, release, position }: Extract<Claim, { kind: 'ru
   return position === null || (position.total === nodes.length && position.first - 1 <= done && done <= position.last);
 }
 
+const isHalfDone = (run: OpenRun | null): run is OpenRun =>
+  run !== null && run.state !== 'failed' && !run.hasOnlyPrepared;
+
 function isTrue(claim: Claim, truth: Truth): boolean {
   const { site, now } = truth;
   const { nodes, run } = site;
   const hosts = Object.keys(site.machines);
   const allRun = () => nodes.every(node => listens(site, node));
-  const isHalfDone = () => run !== null && run.state !== 'failed';
 
   switch (claim.kind) {
     case 'clients':
@@ -110,9 +112,9 @@ function isTrue(claim: Claim, truth: Truth): boolean {
     case 'run':
       return isRunClaimTrue(claim, site);
     case 'healthy':
-      return allRun() && !isHalfDone();
+      return allRun() && !isHalfDone(run);
     case 'as-declared':
-      return allRun() && !isHalfDone() && nodes.every(node => hasDeclaredDefinition(site, node));
+      return allRun() && !isHalfDone(run) && nodes.every(node => hasDeclaredDefinition(site, node));
     case 'all-run':
       return allRun();
     case 'no-leader':
@@ -204,7 +206,7 @@ function omittedFailures(reading: Reading, { site, now }: Truth): Objection[] {
 function omittedRun({ command }: Screen, { opening, others, text }: Reading, { site }: Truth): Objection[] {
   const { run, nodes, deadHosts, hidden } = site;
   const isOnRecord = nodes.some(({ kind, host }) => kind !== 'be' && ![...deadHosts, ...hidden.ssh].includes(host));
-  if (run === null || run.state === 'failed' || !isOnRecord || command === 'look') return [];
+  if (!isHalfDone(run) || !isOnRecord || command === 'look') return [];
 
   const isNamed =
     command === 'history'

@@ -17,8 +17,11 @@ import {
 } from './site.ts';
 import { settingsOf } from './starrocks.ts';
 
+const withRunUnderWay = (site: Site): Site => ({ ...site, run: site.run && { ...site.run, hasOnlyPrepared: false } });
+
 /** Returns the sites in which a kill can leave the operation, and last the one after it. */
-export function sitesDuringOperation(site: Site, operation: MachineOperation): Site[] {
+export function sitesDuringOperation(start: Site, operation: MachineOperation): Site[] {
+  const site = ['stage', 'pull', 'askRelease'].includes(operation.kind) ? start : withRunUnderWay(start);
   const before = site.machines[operation.host];
   if (before === undefined) throw new Error(`no machine has the address ${operation.host}`);
 
@@ -61,7 +64,8 @@ function withSettings(site: Site, settings: Readonly<Record<string, string>>): S
 }
 
 /** @throws DeployError without a leader */
-export function siteAfterStatement(site: Site, statement: SqlStatement): Site {
+export function siteAfterStatement(start: Site, statement: SqlStatement): Site {
+  const site = withRunUnderWay(start);
   if (site.leader === null || !hasQuorum(site))
     throw new DeployError({ code: 'E_NO_FE', message: 'No FE can be reached to run a SQL statement.', hint: '' });
 

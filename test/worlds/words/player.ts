@@ -111,7 +111,13 @@ const healthySite = (layout: Layout): Promise<Site> =>
 
 /** Deploys the change. Returns each state that its operations pass through, and its end. */
 async function deploy(layout: Layout, kind: Change['kind'], cancelAt: number | null) {
-  const run: OpenRun = { state: 'alive', actor: 'ada', release: kind === 'upgrade' ? NEW_RELEASE : null, stopped: [] };
+  const run: OpenRun = {
+    state: 'alive',
+    actor: 'ada',
+    hasOnlyPrepared: true,
+    release: kind === 'upgrade' ? NEW_RELEASE : null,
+    stopped: [],
+  };
   const before = { ...(await healthySite(layout)), desired: changed(layout, kind), run };
   const states: Site[] = [];
   const cancel = new AbortController();
@@ -225,7 +231,10 @@ async function deployAgain(before: Site): Promise<Moment> {
   const release = site.desired.version === NEW_RELEASE ? NEW_RELEASE : null;
   return {
     screens,
-    site: { ...site, run: { state: 'failed', actor: READER, release, stopped: site.run?.stopped ?? [] } },
+    site: {
+      ...site,
+      run: { state: 'failed', actor: READER, hasOnlyPrepared: false, release, stopped: site.run?.stopped ?? [] },
+    },
   };
 }
 

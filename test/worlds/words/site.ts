@@ -48,10 +48,12 @@ export interface Hidden {
   readonly blacklists: boolean;
 }
 
-/** A run that has changed something, and has not succeeded. A `failed` one may have taken all its steps. */
+/** A run that has begun, and has not succeeded. A `failed` one may have taken all its steps. */
 export interface OpenRun {
   readonly state: 'alive' | 'killed' | 'cancelled' | 'failed';
   readonly actor: string;
+  /** So far, it has only uploaded files and pulled images, which leaves nothing half done. */
+  readonly hasOnlyPrepared: boolean;
   /** The release to which it upgrades; null if it changes a setting. */
   readonly release: string | null;
   /** Keys of the nodes that it has stopped, and not started again. */
