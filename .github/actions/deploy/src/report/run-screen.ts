@@ -39,7 +39,7 @@ import {
 } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
-import { isFailedOutcome, isPlanRefused, runHeadlines, warningsBesideHeadline } from './verdict.ts';
+import { isFailedOutcome, isPlanRefused, isVerdictTheResult, runHeadlines, warningsBesideHeadline } from './verdict.ts';
 
 /** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
 const SCREEN_LINES = 21;
@@ -70,7 +70,7 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
   const stopsNodes = plan.some(({ impact }) => impact?.is_routine === true);
   const screen = renderScreen(
     {
-      headlines: runHeadlines(report),
+      headlines: [...runHeadlines(report), ...planBelowVerdict(report, plan)],
       waves: plan,
       isPlan,
       machineTable: machineTable(report, (style, text) => styledText(colour, style, text)),
@@ -82,6 +82,10 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
   );
   return `${script}${screen}`;
 }
+
+/** A verdict does not introduce the steps that `drift` lists below it. */
+const planBelowVerdict = (report: RunReport, plan: readonly WaveReport[]): string[] =>
+  plan.length > 0 && isVerdictTheResult(report) ? [`A deploy ${report.headline ?? 'takes these steps'}.`] : [];
 
 /** Whether the report proposes steps that can still be taken. */
 const isOpenPlan = (report: RunReport): boolean =>

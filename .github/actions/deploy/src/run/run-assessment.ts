@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import {
@@ -23,6 +23,8 @@ const looksAtNodes = (mode: Verb): boolean =>
 /** After these problems, the run's last observation may be older than its last step, or show only its own blindness. */
 const hasLostSight = ({ code }: Problem): boolean => ['E_CANCELLED', 'E_CONNECTION_LOST', 'E_LOCK_LOST'].includes(code);
 
+const hasFailed = (reading: KnownOrUnknown<unknown>): boolean => !reading.known && reading !== NOT_READ;
+
 /** Reads the replicas, if the cluster has a trouble whose effect on clients depends on them. No plan sees this reading. */
 export async function readReplicasForAssessment(
   { mode, desired }: RunOptions,
@@ -34,7 +36,8 @@ export async function readReplicasForAssessment(
   // The first reading may bring the list of tables, which then asks for the places of all replicas.
   for (const depth of ['unhealthy', 'all'] as const) {
     const { world } = state;
-    if (world === null || (!world.replicas.known && world.replicas !== NOT_READ)) return;
+    // A leader that has failed to answer one sweep gets no further one.
+    if (world === null || hasFailed(world.replicas) || hasFailed(world.tablet_health?.totals ?? NOT_READ)) return;
     if (replicaDepthForAssessment(readOnlyView(desired.cluster, world)) === depth)
       state.world = { ...world, ...(await machines.liveCluster.replicas.read(world, depth)) };
   }

@@ -50,7 +50,8 @@ function abilityOf(facts: AssessmentFacts, access: Access): ClientAbility {
   const atRisk = unionOf(losses.map(loss => loss.at_risk));
   if (failing === 'all') return { answer: 'no', ...ALL_FAILING };
 
-  const loss = { failing, at_risk: atRisk === 'all' ? atRisk : atRisk.filter(table => !failing.includes(table)) };
+  const certain = new Set(failing);
+  const loss = { failing, at_risk: atRisk === 'all' ? atRisk : atRisk.filter(table => !certain.has(table)) };
   if (failing.length > 0) return { answer: 'partly', ...loss };
   return { answer: isEndangered(loss) || !hasSeenTablets(facts) ? 'unknown' : 'yes', ...loss };
 }
