@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { assessDeclaredCluster, replicaDepthForAssessment } from '#deploy/diagnose/assessment/assessment.ts';
+import {
+  assessAfterCutOff,
+  assessDeclaredCluster,
+  replicaDepthForAssessment,
+} from '#deploy/diagnose/assessment/assessment.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -134,10 +138,11 @@ describe('a BE on blacklists', () => {
     expect(survives_any_loss).toBe(false);
   });
 
-  it('stops the writes beside a dead BE, for certain only if every FE lists it', () => {
+  it('stops the writes beside a dead BE, unless the leader, which plans them, does not list it', () => {
     const world = withBackendsDown(healthy, 3);
     expect(assess(blacklisted(world, 2)).writes.answer).toBe('no');
-    expect(assess(blacklisted(world, 2, [1])).writes.answer).toBe('unknown');
+    expect(assess(blacklisted(world, 2, [1])).writes.answer).toBe('no');
+    expect(assess(blacklisted(world, 2, [2])).writes.answer).toBe('yes');
   });
 
   it('may hide behind a list that could not be read', () => {
@@ -192,6 +197,23 @@ describe('not seen is neither down nor fine', () => {
     expect(assess(world).survives_any_loss).toBe(false);
   });
 
+  it('a leader whose two followers do not answer is unconfirmed', () => {
+    expect(assess(unreached(healthy, 2, 3)).machines.map(({ fe }) => fe)).toEqual([
+      'unconfirmed',
+      'unknown',
+      'unknown',
+    ]);
+  });
+
+  it('a table that could not be listed may have its only replica on a dead BE', () => {
+    const world = { ...withBackendsDown(healthy, 3), table_replication: unknownWithReason('no answer in time') };
+    expect(verdictOn(world)).toBe('analytics may fail reads and writes: the BE on 10.0.0.3 is down.');
+  });
+
+  it('blacklists that the user may not read allow no promise', () => {
+    expect(assess({ ...healthy, lacks_blacklist_privilege: true }).survives_any_loss).toBe(false);
+  });
+
   it('nodes that answer, and that the leader confirms, run although their machines are unseen', () => {
     const world = { ...unreached(healthy, 1, 2, 3), node_answers: healthy.node_answers };
     expect(assess(world).nodes.map(({ running }) => running)).toEqual([3, 3]);
@@ -238,6 +260,14 @@ describe('unfinished work', () => {
       ],
       first_step: { hint: 'Deploy to finish it, or revert.' },
     });
+  });
+
+  it('is named after a cancellation, which leaves the rest unknown', () => {
+    expect(assessAfterCutOff(readOnlyView(three, withStoppedUpgrade(three, healthy))).verdict).toEqual([
+      'It is not known whether analytics takes reads and writes: this run ended before it could look again.',
+      'The upgrade to 4.1.8 stopped at node 3 of 6.',
+      'Deploy to finish it, or revert.',
+    ]);
   });
 
   it('comes after the effect on clients', () => {

@@ -99,3 +99,17 @@ test('the assessment counts compute nodes separately, and not as substitutes for
   const [first] = assessCluster(cluster(3, { compute_nodes, backends: [backend('10.0.0.11')] })).machines;
   expect(first?.if_it_fails.why).toBe('outage: no other BEs run');
 });
+
+test('a blacklisted BE beside a dead one stops the writes, and an unread blacklist allows no promise', () => {
+  const seen = cluster(3);
+  const ids = knownValue(seen.backends.slice(1, 2).map(({ id }) => id));
+  const outage = {
+    ...seen,
+    backends: seen.backends.map((row, at) => (at === 2 ? { ...row, alive: false } : row)),
+    blacklists_by_fe: Object.fromEntries(seen.frontends.map(({ host }) => [host, ids])),
+  };
+  expect(shown(outage)).toMatch(/^The cluster cannot take writes: /);
+  expect(shown({ ...seen, blacklists_by_fe: { '10.0.0.12': unknownWithReason('no answer') } })).not.toContain(
+    'survives',
+  );
+});

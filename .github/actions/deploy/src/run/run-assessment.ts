@@ -4,6 +4,7 @@ import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import {
   type Assessment,
+  assessAfterCutOff,
   assessDeclaredCluster,
   replicaDepthForAssessment,
 } from '../diagnose/assessment/assessment.ts';
@@ -20,8 +21,8 @@ import type { RunOptions, RunState } from './run-state.ts';
 const looksAtNodes = (mode: Verb): boolean =>
   !['logs', 'unlock', 'password'].includes(mode) && VERB_DESCRIPTIONS[mode].usesBucket !== true;
 
-/** After these problems, the run's last observation may be older than its last step, or show only its own blindness. */
-const hasLostSight = ({ code }: Problem): boolean => ['E_CANCELLED', 'E_CONNECTION_LOST', 'E_LOCK_LOST'].includes(code);
+/** After these problems, the run's last observation may be older than its last step. */
+const cutsRunOff = ({ code }: Problem): boolean => code === 'E_CANCELLED' || code === 'E_LOCK_LOST';
 
 const hasFailed = (reading: KnownOrUnknown<unknown>): boolean => !reading.known && reading !== NOT_READ;
 
@@ -49,19 +50,21 @@ export async function readReplicasForAssessment(
  */
 export function assessRun(
   { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,
-  { world, problems, diagnoses, findings }: RunState,
+  { world, problems, diagnoses, findings, records }: RunState,
   unhealthyNodes: readonly string[],
 ): Assessment | null {
-  if (world === null || !looksAtNodes(mode) || problems.some(hasLostSight)) return null;
+  // A run that has lost its network says in its own problem that it cannot tell.
+  if (world === null || !looksAtNodes(mode) || problems.some(({ code }) => code === 'E_CONNECTION_LOST')) return null;
+
+  const view = readOnlyView(desired.cluster, world);
+  if (problems.some(cutsRunOff)) return records.length === 0 ? null : assessAfterCutOff(view);
 
   const failures = findings.filter(({ severity, node }) => severity === 'error' || unhealthyNodes.includes(node ?? ''));
   const advice = {
     ofDiagnoses: diagnoses.map(adviceOfDiagnosis),
     ofFindings: failures.map(({ hint, ways_out = [] }) => ({ hint, ways_out })),
   };
-  const assessment = assessDeclaredCluster(readOnlyView(desired.cluster, world), advice);
-  // A first deploy that reaches no machine has no cluster to speak of.
-  return assessment.state === 'unknown' && assessment.nodes.length === 0 && !reportsOnCluster(mode) ? null : assessment;
+  return assessDeclaredCluster(view, advice);
 }
 
 export function findingsWithLeftoversMarked(desired: ClusterJson, { world, findings }: RunState): readonly Deviation[] {

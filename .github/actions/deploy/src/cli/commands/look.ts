@@ -75,7 +75,8 @@ async function look(address: string, options: LookOptions): Promise<number> {
   return exitCode(assessment);
 }
 
-const exitCode = ({ findings }: ClusterAssessment): number => (findings.some(({ level }) => level === 'bad') ? 2 : 0);
+const exitCode = ({ findings, assessment: { state } }: ClusterAssessment): number =>
+  state === 'outage' || findings.some(({ level }) => level === 'bad') ? 2 : 0;
 
 /**
  * Reads a cluster's members and state from one FE, and then inspects each of its machines over SSH.

@@ -75,9 +75,24 @@ export function assessDeclaredCluster(v: ClusterView, advice?: KnownAdvice): Ass
     ...assessment,
     unfinished,
     leftovers: leftoversText(v),
-    first_step: step === undefined ? null : { hint: step.hint, ways_out: step.ways_out },
+    first_step: adviceOf(step ?? null),
   };
 }
+
+/** For a run that was cut off after a step. Its last observation still shows its record, and may be outdated otherwise. */
+export function assessAfterCutOff(v: ClusterView): Assessment {
+  const unfinished = unfinishedRunsOf(v);
+  const work = unfinished[0] ?? null;
+  const unknown = unknownAssessment(v.desired.cluster, 'this run ended before it could look again');
+  return {
+    ...unknown,
+    verdict: [...unknown.verdict, ...sentencesOfWork(work)],
+    unfinished,
+    first_step: adviceOf(work),
+  };
+}
+
+const adviceOf = (step: Advice | null): Advice | null => step && { hint: step.hint, ways_out: step.ways_out };
 
 type UnfinishedWork = Pick<UnfinishedRun, 'statement' | keyof Advice>;
 
@@ -150,20 +165,32 @@ function tallyNodes(facts: AssessmentFacts): NodeTally[] {
 function assessUnseenCluster(v: ClusterView, work: UnfinishedWork | null): Assessment {
   const { frontends, desired } = v;
   const [otherCluster] = frontends.flatMap(node => otherClusterAt(v, node) ?? []);
-  const isNew = otherCluster === undefined && frontends.some(wasNodeNeverDeployed);
-  const cause = otherCluster === undefined ? 'no FE was reached' : `its machines belong to the cluster ${otherCluster}`;
-  const ability = isNew
-    ? ({ answer: 'no', failing: 'all', at_risk: [] } as const)
-    : ({ answer: 'unknown', failing: [], at_risk: 'all' } as const);
+  if (otherCluster !== undefined)
+    return unknownAssessment(desired.cluster, `its machines belong to the cluster ${otherCluster}`);
 
+  const unknown = unknownAssessment(desired.cluster, 'no FE was reached');
+  if (!frontends.some(wasNodeNeverDeployed)) return unknown;
+
+  const nothing = { answer: 'no', failing: 'all', at_risk: [] } as const;
+  const verdict = sentencesOfWorkAlone(`${desired.cluster}:`, work);
   return {
-    state: isNew ? 'not-deployed' : 'unknown',
-    verdict: isNew
-      ? sentencesOfWorkAlone(`${desired.cluster}:`, work)
-      : [`It is not known whether ${desired.cluster} takes reads and writes: ${cause}.`],
+    ...unknown,
+    state: 'not-deployed',
+    verdict,
+    reads: nothing,
+    writes: nothing,
+    table_changes: { answer: 'no' },
+  };
+}
+
+function unknownAssessment(cluster: string, cause: string): Assessment {
+  const ability = { answer: 'unknown', failing: [], at_risk: 'all' } as const;
+  return {
+    state: 'unknown',
+    verdict: [`It is not known whether ${cluster} takes reads and writes: ${cause}.`],
     reads: ability,
     writes: ability,
-    table_changes: { answer: ability.answer },
+    table_changes: { answer: 'unknown' },
     nodes: [],
     machines: [],
     next_failure: { severity: 'unknown', why: 'not known: no node was seen' },

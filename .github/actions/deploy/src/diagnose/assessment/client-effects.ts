@@ -1,5 +1,12 @@
-import { type AssessmentFacts, type BackendMember, countMachines, tabletHolders, usabilityOf } from './members.ts';
-import { type Access, type Loss, lossByReplicas, type TableSet } from './table-effects.ts';
+import {
+  type Access,
+  type AssessmentFacts,
+  type BackendMember,
+  countMachines,
+  tabletHolders,
+  usabilityOf,
+} from './members.ts';
+import { type Loss, lossByReplicas, type TableSet } from './table-effects.ts';
 
 /** `partly`: it fails for some tables. `unknown`: it is not known to fail, and not known to work. */
 export type ClientAnswer = 'yes' | 'partly' | 'no' | 'unknown';
@@ -53,14 +60,18 @@ function abilityOf(facts: AssessmentFacts, access: Access): ClientAbility {
   const certain = new Set(failing);
   const loss = { failing, at_risk: atRisk === 'all' ? atRisk : atRisk.filter(table => !certain.has(table)) };
   if (failing.length > 0) return { answer: 'partly', ...loss };
-  return { answer: isEndangered(loss) || !hasSeenTablets(facts) ? 'unknown' : 'yes', ...loss };
+  return { answer: isEndangered(loss) || !hasSeenEnough(facts) ? 'unknown' : 'yes', ...loss };
 }
 
 const unionOf = (sets: readonly TableSet[]): TableSet =>
   sets.includes('all') ? 'all' : [...new Set(sets.flat())].sort();
 
-const hasSeenTablets = ({ isOnObjectStorage, replicas, tabletTotals, table_replication }: AssessmentFacts): boolean =>
-  isOnObjectStorage || ((replicas.known || tabletTotals.known) && table_replication.known);
+/** Whether all was read that could hide a failure. */
+const hasSeenEnough = (facts: AssessmentFacts): boolean => {
+  const { isOnObjectStorage, replicas, tabletTotals, table_replication, hasUnreadBlacklist } = facts;
+  const hasSeenTablets = (replicas.known || tabletTotals.known) && table_replication.known;
+  return !hasUnreadBlacklist && (isOnObjectStorage || hasSeenTablets);
+};
 
 function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {
   const { frontends } = facts;
@@ -77,19 +88,24 @@ function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {
  * Whether FEs still send work to a node that may not do it. The leader shows a dead node alive for about 20 s, and
  * meanwhile some queries and loads hang or fail.
  */
-const isUsedInVain = ({ condition, row, blacklistedBy }: BackendMember): boolean =>
-  condition !== 'up' && condition !== 'blacklisted' && row?.alive === true && blacklistedBy !== 'every FE';
+const isUsedInVain = (backend: BackendMember, access: Access): boolean =>
+  backend.condition !== 'up' &&
+  backend.condition !== 'blacklisted' &&
+  backend.row?.alive === true &&
+  backend.blacklistedFor[access] !== 'yes';
 
 function lossByBackends(facts: AssessmentFacts, access: Access): Loss {
   const { backends, isOnObjectStorage, leader } = facts;
   const workers = backends.filter(({ kind }) => isOnObjectStorage || kind === 'BE');
   if (leader !== 'shown')
     return workers.length > 0 && workers.every(({ condition }) => condition === 'down') ? ALL_FAILING : NO_LOSS;
-  if (workers.every(backend => usabilityOf(backend) === 'out')) return ALL_FAILING;
+  if (workers.every(backend => usabilityOf(backend, access) === 'out')) return ALL_FAILING;
 
   const loss = isOnObjectStorage ? NO_LOSS : lossByReplicas(facts, access);
-  const hasUsableWorker = workers.some(backend => usabilityOf(backend) === 'usable');
-  return backends.some(isUsedInVain) || !hasUsableWorker ? { ...loss, at_risk: 'all' } : loss;
+  const hasUsableWorker = workers.some(backend => usabilityOf(backend, access) === 'usable');
+  return backends.some(backend => isUsedInVain(backend, access)) || !hasUsableWorker
+    ? { ...loss, at_risk: 'all' }
+    : loss;
 }
 
 function lossByOtherTroubles(facts: AssessmentFacts, access: Access): Loss {
@@ -129,6 +145,8 @@ function answerForTableChanges(facts: AssessmentFacts): ClientAnswer {
       condition !== 'down',
   );
   if (countMachines(candidates) < needed) return 'partly';
-  const isSure = !facts.backends.some(isUsedInVain) && candidates.every(({ fullDisks }) => fullDisks === 'none');
+  const isSure =
+    !facts.backends.some(backend => isUsedInVain(backend, 'writes')) &&
+    candidates.every(({ fullDisks }) => fullDisks === 'none');
   return isSure ? 'yes' : 'unknown';
 }

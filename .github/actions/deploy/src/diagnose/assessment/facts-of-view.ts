@@ -30,10 +30,13 @@ import { errorAnswerOf, findNodeContainer } from '../../planner/world/world.ts';
 import {
   type AssessmentFacts,
   type BackendMember,
+  type BlacklistReading,
   type FrontendMember,
   memberOfBackendRow,
   memberOfFrontendRow,
+  NOT_BLACKLISTED,
   type NodeCondition,
+  withBlacklistReadings,
 } from './members.ts';
 
 /** Returns the facts for the assessment of a cluster that cluster.yaml declares. */
@@ -61,7 +64,7 @@ export function assessmentFactsOf(v: ClusterView): AssessmentFacts {
     table_replication: world.table_replication,
     tabletTotals: world.tablet_health?.totals ?? NOT_READ,
     unreadableTables: troubles?.known === true ? Object.keys(troubles.value.unreadable) : [],
-    hasUnreadBlacklist: frontendsWithUnknownBlacklist(world).length > 0,
+    hasUnreadBlacklist: world.lacks_blacklist_privilege === true || frontendsWithUnknownBlacklist(world).length > 0,
     health,
     proxies: stateOfProxies(v),
   };
@@ -122,31 +125,30 @@ function frontendMember(v: ClusterView, node: FeNode): FrontendMember {
 
 function backendMember(v: ClusterView, node: BeNode, health: readonly HealthFinding[]): BackendMember {
   const { host, row, key, service } = node;
-  const condition = conditionOf(v, node);
-  const blacklistedBy = blacklistersOf(v, node);
   const isFull = health.some(one => one.check === DISK_FULL && one.node === key && one.level === 'fail');
   const affectedDisks = dataFoldersOf(service).length > 1 ? 'some' : 'all';
 
-  return {
+  const backend: BackendMember = {
     kind: isComputeNode(node) ? 'CN' : 'BE',
     address: host.address,
-    condition: condition === 'up' && blacklistedBy !== 'no FE' ? 'blacklisted' : condition,
+    condition: conditionOf(v, node),
     isDeclared: true,
     isInMaintenance: host.maintenance,
     row,
-    blacklistedBy,
+    blacklistedFor: NOT_BLACKLISTED,
     fullDisks: isFull ? affectedDisks : 'none',
   };
+  return withBlacklistReadings(backend, blacklistReadingsOf(v, node));
 }
 
-function blacklistersOf({ world, frontends }: ClusterView, node: BeNode): BackendMember['blacklistedBy'] {
+function blacklistReadingsOf({ world, frontends, rows }: ClusterView, node: BeNode): BlacklistReading[] {
   const listers = blacklistEntriesForBackend(world, node).map(({ frontendAddress }) => frontendAddress);
-  if (listers.length === 0) return 'no FE';
-
-  const isSeenToList = ({ host: { address } }: FeNode): boolean =>
-    listers.includes(address) && blacklistOfFrontend(world, address) !== null;
-  const mayServeClients = (frontend: FeNode): boolean => frontend.row !== null && !isDownOrDead(frontend);
-  return frontends.filter(mayServeClients).every(isSeenToList) ? 'every FE' : 'some FEs';
+  return frontends
+    .filter(frontend => frontend.row !== null && !isDownOrDead(frontend))
+    .map(({ host: { address } }) => {
+      const certainty = blacklistOfFrontend(world, address) === null ? 'maybe' : 'yes';
+      return { isLeader: address === rows?.leader, listsBackend: listers.includes(address) ? certainty : 'no' };
+    });
 }
 
 /**

@@ -26,8 +26,8 @@ export interface NodeCount {
 
 export interface MachineState {
   readonly address: string;
-  /** `no quorum`: the FE still calls itself the leader, but too few followers are left. */
-  readonly fe: 'leader' | 'follower' | 'observer' | 'no quorum' | Exclude<NodeCondition, 'up'> | null;
+  /** `no quorum`: the FE still calls itself the leader, but too few followers are left. `unconfirmed`: that may be so. */
+  readonly fe: 'leader' | 'follower' | 'observer' | 'no quorum' | 'unconfirmed' | Exclude<NodeCondition, 'up'> | null;
   /** The count of the machine's BEs or, if it has none, of its CNs. */
   readonly nodes: NodeCount | null;
   /** The count of the machine's CNs, only if it has both BEs and CNs. */
@@ -64,11 +64,12 @@ export function machineStates(facts: AssessmentFacts, now: ClientEffects): Machi
   return states.sort((a, b) => Number(a.fe === null) - Number(b.fe === null) || compareAddresses(a.address, b.address));
 }
 
-const ROLE = { LEADER: 'leader', FOLLOWER: 'follower', OBSERVER: 'observer' } as const;
+const LEADER_STATES = { works: 'leader', stopped: 'no quorum', unknown: 'unconfirmed' } as const;
+const ROLE = { FOLLOWER: 'follower', OBSERVER: 'observer' } as const;
 
 function frontendState({ condition, role }: FrontendMember, facts: AssessmentFacts): MachineState['fe'] {
   if (condition !== 'up') return condition;
-  return role === 'LEADER' && journalState(facts) === 'stopped' ? 'no quorum' : ROLE[role];
+  return role === 'LEADER' ? LEADER_STATES[journalState(facts)] : ROLE[role];
 }
 
 function countNodes(kind: NodeCount['kind'], backends: readonly BackendMember[]): NodeCount | null {

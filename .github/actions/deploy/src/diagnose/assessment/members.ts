@@ -6,6 +6,8 @@ import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-r
 import type { TabletTotals } from '../../planner/world/replicas/replica-map.ts';
 import type { World } from '../../planner/world/world.ts';
 
+export type Access = 'reads' | 'writes';
+
 /** What a node is to clients. */
 export type NodeCondition =
   | 'up'
@@ -42,7 +44,8 @@ export interface FrontendMember extends MemberBase {
 export interface BackendMember extends MemberBase {
   readonly kind: 'BE' | 'CN';
   readonly row: BackendRow | null;
-  readonly blacklistedBy: 'no FE' | 'some FEs' | 'every FE';
+  /** Any FE plans queries, and only the leader plans writes. Each goes by its own blacklist. */
+  readonly blacklistedFor: Readonly<Record<Access, 'no' | 'maybe' | 'yes'>>;
   /** StarRocks refuses a load into a tablet with a replica on a full disk. */
   readonly fullDisks: 'none' | 'some' | 'all';
 }
@@ -73,10 +76,31 @@ export const allMembers = ({ frontends, backends }: AssessmentFacts): Member[] =
 export const isKnownToRun = ({ condition }: Pick<Member, 'condition'>): boolean =>
   condition !== 'down' && condition !== 'unknown';
 
-/** Whether the FEs can use the BE or CN for queries and writes. */
-export function usabilityOf({ condition, row, blacklistedBy }: BackendMember): 'usable' | 'doubtful' | 'out' {
-  if (condition === 'down' || row?.alive !== true || blacklistedBy === 'every FE') return 'out';
-  return condition === 'up' ? 'usable' : 'doubtful';
+/** Whether the FEs can use the BE or CN for this access; by default for writes, which stop first. */
+export function usabilityOf(
+  { condition, row, blacklistedFor }: BackendMember,
+  access: Access = 'writes',
+): 'usable' | 'doubtful' | 'out' {
+  if (condition === 'down' || row?.alive !== true || blacklistedFor[access] === 'yes') return 'out';
+  const works = condition === 'up' || condition === 'blacklisted';
+  return works && blacklistedFor[access] === 'no' ? 'usable' : 'doubtful';
+}
+
+/** What the blacklist of an FE that may serve clients says of one BE. */
+export interface BlacklistReading {
+  readonly isLeader: boolean;
+  /** `maybe`: a run has asked that FE to list the BE, and the list could not be read. */
+  readonly listsBackend: 'no' | 'maybe' | 'yes';
+}
+
+/** Returns the BE as it is with these blacklists. */
+export function withBlacklistReadings(backend: BackendMember, readings: readonly BlacklistReading[]): BackendMember {
+  if (readings.every(({ listsBackend }) => listsBackend === 'no')) return backend;
+
+  const reads = readings.every(({ listsBackend }) => listsBackend === 'yes') ? 'yes' : 'maybe';
+  const writes = readings.find(({ isLeader }) => isLeader)?.listsBackend ?? 'maybe';
+  const condition = backend.condition === 'up' ? 'blacklisted' : backend.condition;
+  return { ...backend, condition, blacklistedFor: { reads, writes } };
 }
 
 /** Returns the BEs that are registered and hold any tablet. */
@@ -86,6 +110,8 @@ export const tabletHolders = ({ backends }: AssessmentFacts): BackendMember[] =>
 /** Replicas are counted by machines, because a tablet has at most one on each, even on one with several BEs. */
 export const countMachines = (members: readonly Member[]): number =>
   new Set(members.map(({ address }) => address)).size;
+
+export const NOT_BLACKLISTED: BackendMember['blacklistedFor'] = { reads: 'no', writes: 'no' };
 
 const byLeaderAlone = ({ host, alive }: FrontendRow | BackendRow): MemberBase => ({
   address: host,
@@ -107,6 +133,6 @@ export const memberOfBackendRow = (row: BackendRow): BackendMember => ({
   ...byLeaderAlone(row),
   kind: row.is_compute_node === true ? 'CN' : 'BE',
   row,
-  blacklistedBy: 'no FE',
+  blacklistedFor: NOT_BLACKLISTED,
   fullDisks: 'none',
 });

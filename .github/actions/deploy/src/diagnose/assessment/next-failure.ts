@@ -70,7 +70,7 @@ function effectOnFrontends(address: string, { quorum, frontends }: AssessmentFac
 }
 
 function effectOnBackends(address: string, facts: AssessmentFacts): MachineFailureImpact[] {
-  const inUse = facts.backends.filter(backend => usabilityOf(backend) !== 'out');
+  const inUse = facts.backends.filter(backend => usabilityOf(backend, 'reads') !== 'out');
   const here = inUse.filter(backend => backend.address === address);
   if (here.length === 0) return [];
 
@@ -81,15 +81,14 @@ function effectOnBackends(address: string, facts: AssessmentFacts): MachineFailu
   if (others.every(backend => usabilityOf(backend) !== 'usable')) return [notKnown(`a ${kind} may be down`)];
 
   const holdsTablets = tabletHolders(facts).some(backend => here.includes(backend));
+  if (holdsTablets && !facts.table_replication.known) return [notKnown('tables not seen')];
   return holdsTablets ? [...effectOnLowReplicaTables(facts), ...effectOnWeakenedTablets(address, facts)] : [];
 }
 
 /** Any BE may hold the only replica of a tablet, because StarRocks moves replicas for balance at any time. */
 function effectOnLowReplicaTables({ table_replication }: AssessmentFacts): MachineFailureImpact[] {
-  if (!table_replication.known) return [notKnown('tables not seen')];
-  const [single, double] = [1, 2].map(count =>
-    abbreviateList(tablesWithAtMostReplicas(table_replication.value, count), 1),
-  );
+  const tables = table_replication.known ? table_replication.value : [];
+  const [single, double] = [1, 2].map(count => abbreviateList(tablesWithAtMostReplicas(tables, count), 1));
   if (single) return [{ severity: 'outage', why: `outage possible: ${single}` }];
   return double ? [{ severity: 'loads', why: `loads may fail: ${double}` }] : [];
 }

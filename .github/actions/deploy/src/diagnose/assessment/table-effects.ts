@@ -4,7 +4,14 @@
  */
 import { majority } from '../../planner/world/nodes/member-rows.ts';
 import { qualifiedTableName, type TabletGroup } from '../../planner/world/replicas/replica-map.ts';
-import { type AssessmentFacts, type BackendMember, countMachines, tabletHolders, usabilityOf } from './members.ts';
+import {
+  type Access,
+  type AssessmentFacts,
+  type BackendMember,
+  countMachines,
+  tabletHolders,
+  usabilityOf,
+} from './members.ts';
 
 /** `database.table` of some tables, or all of them. */
 export type TableSet = 'all' | readonly string[];
@@ -14,8 +21,6 @@ export interface Loss {
   readonly failing: TableSet;
   readonly at_risk: TableSet;
 }
-
-export type Access = 'reads' | 'writes';
 
 type Fate = 'works' | 'may fail' | 'fails';
 
@@ -29,11 +34,13 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const { replicas, table_replication, unreadableTables } = facts;
   const groups = knownGroups(facts);
   const byCounts = judgeTablesByCounts(facts, access);
+  // A table that nobody has listed may have a single replica.
+  const areUnlistedAtRisk = !table_replication.known && fateByCounts(facts, access, 1) !== 'works';
   if (byCounts.length === 0 && groups.length === 0 && unreadableTables.length === 0) {
-    // Without a list of tables, a table with the default number of replicas stands for them.
+    // In a cluster without tables, one with the default number of replicas stands for them.
     const fate = fateByCounts(facts, access, facts.defaultReplicas);
-    const isCertain = fate === 'fails' && table_replication.known;
-    return { failing: isCertain ? 'all' : [], at_risk: fate === 'works' || isCertain ? [] : 'all' };
+    if (fate === 'fails' && table_replication.known) return { failing: 'all', at_risk: [] };
+    return { failing: [], at_risk: fate !== 'works' || areUnlistedAtRisk ? 'all' : [] };
   }
 
   const knowsAllPlaces = replicas.known && replicas.value.healthy.known && groups.length > 0;
@@ -51,9 +58,7 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const tableCount = tablesWith('works', 'may fail', 'fails').size;
   const asSet = (tables: readonly string[]): TableSet =>
     tables.length === tableCount && table_replication.known ? 'all' : tables.toSorted();
-  const lacksOtherTables = !table_replication.known && !knowsAllPlaces;
-  const areOthersAtRisk = lacksOtherTables && fateByCounts(facts, access, facts.defaultReplicas) !== 'works';
-  return { failing: asSet([...failing]), at_risk: areOthersAtRisk ? 'all' : asSet(atRisk) };
+  return { failing: asSet([...failing]), at_risk: areUnlistedAtRisk && !knowsAllPlaces ? 'all' : asSet(atRisk) };
 }
 
 /** Whether the numbers of BEs and replicas leave the fate of a table open, so that only the replicas' places decide it. */
@@ -77,8 +82,8 @@ function fateOfGroup(
 ): Fate {
   const holders = group.complete_backend_ids
     .flatMap(id => backendsById.get(id) ?? [])
-    .filter(backend => usabilityOf(backend) !== 'out');
-  const usable = holders.filter(backend => usabilityOf(backend) === 'usable');
+    .filter(backend => usabilityOf(backend, access) !== 'out');
+  const usable = holders.filter(backend => usabilityOf(backend, access) === 'usable');
   const needed = replicasNeeded(access, group.wanted_replicas);
   const isWrite = access === 'writes';
 
@@ -99,16 +104,16 @@ function judgeTablesByCounts(facts: AssessmentFacts, access: Access): Judgement[
 /** Judges a tablet with this many complete replicas, which may be on any of the BEs. */
 function fateByCounts(facts: AssessmentFacts, access: Access, replicas: number): Fate {
   const needed = replicasNeeded(access, replicas);
-  const notOut = facts.backends.filter(backend => backend.kind === 'BE' && usabilityOf(backend) !== 'out');
+  const notOut = facts.backends.filter(backend => backend.kind === 'BE' && usabilityOf(backend, access) !== 'out');
   if (countMachines(notOut) < needed) return 'fails';
 
   const holders = tabletHolders(facts);
-  const full = holders.filter(backend => backend.fullDisks !== 'none' && usabilityOf(backend) !== 'out');
+  const full = holders.filter(backend => backend.fullDisks !== 'none' && usabilityOf(backend, access) !== 'out');
   if (access === 'writes' && full.length > 0) {
     const isOnEachHolder = holders.length <= replicas;
     return isOnEachHolder && full.some(({ fullDisks }) => fullDisks === 'all') ? 'fails' : 'may fail';
   }
 
-  const unusable = holders.filter(backend => usabilityOf(backend) !== 'usable');
+  const unusable = holders.filter(backend => usabilityOf(backend, access) !== 'usable');
   return replicas - countMachines(unusable) >= needed ? 'works' : 'may fail';
 }

@@ -87,6 +87,7 @@ function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): Blind
       Object.entries(disks).map(([id, answer]) => [hosts.get(id) ?? id, answer]),
     ),
     ...onHosts('settings of FEs', Object.entries(fe_settings)),
+    ...onHosts('blacklists of FEs', Object.entries(cluster.blacklists_by_fe ?? {})),
     ...onHosts('the machines themselves', Object.entries(machines)),
     ...onHosts('StarRocks processes', Object.entries(machines).map(processesVisible)),
   ];

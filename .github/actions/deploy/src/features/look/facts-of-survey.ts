@@ -3,12 +3,14 @@ import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import {
   type AssessmentFacts,
   type BackendMember,
+  type BlacklistReading,
   type Member,
   memberOfBackendRow,
   memberOfFrontendRow,
+  withBlacklistReadings,
 } from '../../diagnose/assessment/members.ts';
-import { isVoter } from '../../planner/world/nodes/member-rows.ts';
-import { Quorum } from '../../planner/world/nodes/quorum.ts';
+import { isVoter, missesHeartbeats, newestHeartbeat } from '../../planner/world/nodes/member-rows.ts';
+import { Quorum, type Vote } from '../../planner/world/nodes/quorum.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { InventoryByAddress } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
@@ -16,6 +18,8 @@ import { healthOfBackend, healthOfFrontends } from './survey-health.ts';
 
 /** StarRocks' default of `default_replication_num`. */
 const DEFAULT_REPLICAS = 3;
+
+const VOTES: Partial<Record<Member['condition'], Vote>> = { up: 'serving', unknown: 'possible' };
 
 /** Returns the facts for the assessment of a cluster that has no cluster.yaml. */
 export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: InventoryByAddress = {}): AssessmentFacts {
@@ -26,8 +30,12 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
   const areRowsStale = !has_leader && Object.values(fe_settings).some(({ known }) => known);
   const isSilent = ({ kind, address }: Member): boolean =>
     areRowsStale && fe_settings[address]?.known === false && (kind === 'FE' || machines[address]?.known === false);
+  const newestOfFes = newestHeartbeat(survey.frontends);
+  const newestOfBes = newestHeartbeat([...survey.backends, ...survey.compute_nodes]);
+  const isUnheard = ({ kind, row }: Member): boolean =>
+    has_leader && row !== null && missesHeartbeats(row, kind === 'FE' ? newestOfFes : newestOfBes);
   const asItAnswers = <M extends Member>(member: M): M =>
-    member.condition === 'up' && isSilent(member) ? { ...member, condition: 'unknown' } : member;
+    member.condition === 'up' && (isSilent(member) || isUnheard(member)) ? { ...member, condition: 'unknown' } : member;
 
   const frontends = survey.frontends.map(memberOfFrontendRow).map(asItAnswers);
   const voters = frontends.filter(({ row }) => row !== null && isVoter(row));
@@ -39,18 +47,20 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
     backends: [
       ...survey.backends.map(row => backendMember(survey, row)),
       ...survey.compute_nodes.map((row): BackendMember => ({ ...memberOfBackendRow(row), kind: 'CN' })),
-    ].map(asItAnswers),
+    ]
+      .map(asItAnswers)
+      .map(backend => withBlacklistReadings(backend, blacklistReadingsOf(survey, backend))),
     quorum: new Quorum(
       'leader',
-      voters.map(({ address, condition }) => ({ address, node: null, vote: condition === 'up' ? 'serving' : 'none' })),
+      voters.map(({ address, condition }) => ({ address, node: null, vote: VOTES[condition] ?? 'none' })),
     ),
     isOnObjectStorage: survey.volume !== undefined,
     defaultReplicas: Number(settings?.['default_replication_num'] ?? DEFAULT_REPLICAS),
-    replicas: NOT_READ,
+    replicas: survey.replicas ?? NOT_READ,
     table_replication,
     tabletTotals: mapKnown(tablets, totals => ({ unhealthy_internal: 0, inconsistent: 0, ...totals })),
     unreadableTables: [],
-    hasUnreadBlacklist: false,
+    hasUnreadBlacklist: Object.values(survey.blacklists_by_fe ?? {}).some(({ known }) => !known),
     health: [...healthOfFrontends(survey).flat(), ...survey.backends.flatMap(row => healthOfBackend(survey, row))],
     proxies: 'up',
   };
@@ -62,3 +72,12 @@ function backendMember(survey: ClusterSurvey, row: BackendRow): BackendMember {
   const affectedDisks = disks?.known === true && disks.value.length === 1 ? 'all' : 'some';
   return { ...memberOfBackendRow(row), fullDisks: isFull ? affectedDisks : 'none' };
 }
+
+const blacklistReadingsOf = (
+  { blacklists_by_fe = {}, frontends }: ClusterSurvey,
+  { row }: BackendMember,
+): BlacklistReading[] =>
+  Object.entries(blacklists_by_fe).map(([address, list]) => ({
+    isLeader: frontends.some(({ host, role }) => host === address && role === 'LEADER'),
+    listsBackend: list.known && list.value.includes(row?.id ?? '') ? 'yes' : 'no',
+  }));

@@ -2,16 +2,20 @@ import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
+import { compareReleases, FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
+import { releaseInVersion } from '../../planner/world/releases/image-releases.ts';
+import type { ReplicaMap } from '../../planner/world/replicas/replica-map.ts';
 import { dialTcp } from '../ssh/tcp.ts';
 import { LIST_VIEW_REFRESHES, parseStoppedViews } from './loads/read-load-jobs.ts';
 import { LIST_ROUTINE_LOADS, parseStoppedLoads } from './loads/routine-load-rows.ts';
+import { type BlacklistKind, readBlacklist } from './nodes/blacklist.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { surveyTableReplication } from './replicas/table-replicas.ts';
-import { connectSql, type SqlCredentials } from './session/client.ts';
+import { connectSql, type SqlConnection, type SqlCredentials } from './session/client.ts';
 import { parseMembersInUtc, type SqlRow, sessionHasRole } from './session/rows.ts';
 import { ANSWERED_BY_LEADER, withOwnVariables } from './session/session-variables.ts';
 import { bareStarRocksErrorText, SqlFailure } from './session/sql-failure.ts';
@@ -37,8 +41,10 @@ import type {
   StorageVolumeDescription,
   SurveyLimits,
 } from './survey-types.ts';
-import { withLeaderConnections } from './tablets/each-table.ts';
+import { type LeaderConnections, listDataTables, withLeaderConnections } from './tablets/each-table.ts';
+import { readReplicaMap } from './tablets/read-replica-map.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
+import { plainSweepContext } from './tablets/table-tablets.ts';
 
 export const SURVEY_LIMITS: SurveyLimits = {
   totalMs: 60_000,
@@ -68,7 +74,8 @@ export async function surveyCluster(
     const config = await reader.ask(SHOW_FE_SETTINGS);
     const own = mapKnown(config, parseFeSettings);
     const isShared = own.known && own.value['run_mode'] === 'shared_data';
-    return {
+    const tablets = await readTabletHealth(reader, backends, limits);
+    const survey: ClusterSurvey = {
       answering_fe: hostPort(access.host, access.query_port),
       user: access.user,
       logs_in_without_password: access.password === null,
@@ -76,8 +83,8 @@ export async function surveyCluster(
       frontends,
       backends,
       compute_nodes,
-      tablets: await readTabletHealth(reader, backends, limits),
-      table_replication: isShared ? knownValue([]) : await readTables(access, limits, end),
+      tablets,
+      table_replication: isShared ? knownValue([]) : await sweepLeader(access, limits, end, surveyTableReplication),
       ...(isShared && {
         volume: await defaultVolume(reader, (await seesEverything(reader, access)) ? null : access.user),
       }),
@@ -88,12 +95,13 @@ export async function surveyCluster(
       disks: await readDisks(reader, backends, limits),
       variables: await changedGlobals(reader),
       fe_setting_aliases: config.known ? parseFeSettingAliases(config.value) : {},
-      fe_settings: await settingsOfFes(frontends, own, access, limits, end),
+      ...(await askEachFrontend({ frontends, compute_nodes }, own, { access, limits, end })),
       ...(has_leader && {
         stopped_loads: mapKnown(await reader.ask(LIST_ROUTINE_LOADS), rows => parseStoppedLoads(rows, Date.now())),
         stopped_views: mapKnown(await reader.ask(LIST_VIEW_REFRESHES), parseStoppedViews),
       }),
     };
+    return needsReplicas(survey) ? { ...survey, replicas: await readReplicas(backends, access, limits, end) } : survey;
   } finally {
     reader.close();
   }
@@ -169,15 +177,36 @@ async function readTabletHealth(
   );
 }
 
-/** The share of a survey's time limit that the partitions of all tables may take. */
+/** Whether only the replicas' places can tell which tables suffer. */
+function needsReplicas({ has_leader, volume, tablets, backends, blacklists_by_fe = {} }: ClusterSurvey): boolean {
+  if (!has_leader || volume !== undefined || !tablets.known) return false;
+  const listed = new Set(Object.values(blacklists_by_fe).flatMap(list => (list.known ? list.value : [])));
+  const { unhealthy, unhealthy_internal = 0 } = tablets.value;
+  return (
+    unhealthy > unhealthy_internal || backends.some(row => row.tablet_num > 0 && (!row.alive || listed.has(row.id)))
+  );
+}
+
+const readReplicas = (
+  backends: readonly BackendRow[],
+  access: FeAddressAndCredentials,
+  limits: SurveyLimits,
+  end: number,
+): Promise<KnownOrUnknown<ReplicaMap>> =>
+  sweepLeader(access, limits, end, async leader =>
+    readReplicaMap(leader, await listDataTables(leader.sql), plainSweepContext(backends), 'all'),
+  );
+
+/** The share of a survey's time limit that one visit to all tables may take. */
 const SHARE_FOR_TABLES = 1 / 3;
 
 /** @param end `performance.now()` at which the survey ends */
-async function readTables(
+async function sweepLeader<T>(
   { user, password, host, query_port }: FeAddressAndCredentials,
   { statementMs, totalMs }: SurveyLimits,
   end: number,
-): Promise<ClusterSurvey['table_replication']> {
+  sweep: (leader: LeaderConnections) => Promise<T>,
+): Promise<KnownOrUnknown<T>> {
   const connect = () => dialTcp(host, query_port, statementMs);
   const settings = { timeoutMs: statementMs, session: ANSWERED_BY_LEADER };
   const logIn = async () =>
@@ -186,9 +215,7 @@ async function readTables(
   const timeoutError = () => new SqlFailure('timeout', `${Math.round(limitMs / 1000)} s were too short for all tables`);
   try {
     return knownValue(
-      await withLeaderConnections(logIn, leader =>
-        withDeadline(surveyTableReplication(leader), { limitMs, timeoutError }),
-      ),
+      await withLeaderConnections(logIn, leader => withDeadline(sweep(leader), { limitMs, timeoutError })),
     );
   } catch (error) {
     if (!(error instanceof Error)) throw error;
@@ -257,32 +284,52 @@ async function readDisks(
   return found;
 }
 
-/** Asks each FE for its settings, which it keeps in its own memory and shows to its own clients only. */
-async function settingsOfFes(
-  frontends: readonly FrontendRow[],
+/** Asks each FE for its settings and blacklists, which it keeps in its own memory and shows to its own clients only. */
+async function askEachFrontend(
+  { frontends, compute_nodes }: Pick<Members, 'frontends' | 'compute_nodes'>,
   own: KnownOrUnknown<SettingValues>,
-  access: FeAddressAndCredentials,
-  limits: SurveyLimits,
-  end: number,
-): Promise<ClusterSurvey['fe_settings']> {
-  const asked = await Promise.all(
-    frontends.map(async ({ host, alive, query_port }, at): Promise<[string, KnownOrUnknown<SettingValues>]> => {
-      if (host === access.host) return [host, own];
-      if (!alive || query_port < 1) return [host, unknownWithReason('it is not alive')];
-      if (at >= limits.maxFrontends)
-        return [
-          host,
-          unknownWithReason(`only ${limits.maxFrontends} FE${limits.maxFrontends === 1 ? ' was' : 's were'} asked`),
-        ];
-      const reader = readerOf({ ...access, host, query_port }, limits, end);
-      const answer = mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
-      reader.close();
-      return [host, answer];
-    }),
-  );
+  {
+    access,
+    limits,
+    end,
+  }: { readonly access: FeAddressAndCredentials; readonly limits: SurveyLimits; readonly end: number },
+): Promise<Pick<ClusterSurvey, 'fe_settings' | 'blacklists_by_fe'>> {
+  const ask = async ({ host, alive, query_port, version }: FrontendRow, at: number) => {
+    const unasked = (reason: string) => ({ settings: unknownWithReason(reason), blacklist: unknownWithReason(reason) });
+    const isOwn = host === access.host;
+    if (!isOwn && (!alive || query_port < 1)) return unasked('it is not alive');
+    if (!isOwn && at >= limits.maxFrontends)
+      return unasked(`only ${limits.maxFrontends} FE${limits.maxFrontends === 1 ? ' was' : 's were'} asked`);
+
+    const reader = readerOf(isOwn ? access : { ...access, host, query_port }, limits, end);
+    const settings = isOwn ? own : mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
+    const kinds = blacklistKindsOf(version).filter(kind => kind === 'be' || compute_nodes.length > 0);
+    // An FE that has just failed to answer gets no second time limit.
+    const blacklist = settings.known ? await reader.blacklistedIds(kinds) : settings;
+    reader.close();
+    return { settings, blacklist };
+  };
+  const answers = await Promise.all(frontends.map(async (row, at) => ({ row, ...(await ask(row, at)) })));
+
   // If no FE is listed under the address that was asked, as behind a tunnel, add its settings under that address.
-  const named = frontends.some(({ host }) => host === access.host);
-  return Object.fromEntries(named ? asked : [[access.host, own], ...asked]);
+  const isNamed = frontends.some(({ host }) => host === access.host);
+  return {
+    fe_settings: {
+      ...(!isNamed && { [access.host]: own }),
+      ...Object.fromEntries(answers.map(({ row, settings }) => [row.host, settings])),
+    },
+    blacklists_by_fe: Object.fromEntries(
+      answers.flatMap(({ row, blacklist }) => (row.alive ? [[row.host, blacklist]] : [])),
+    ),
+  };
+}
+
+/** Returns the blacklists that an FE of this version has. That of BEs came with 3.3.0. */
+function blacklistKindsOf(version: string | null): BlacklistKind[] {
+  const release = releaseInVersion(version ?? '');
+  const isOlderThan = (first: string): boolean => release !== null && compareReleases(release, first) < 0;
+  if (isOlderThan('3.3.0')) return [];
+  return isOlderThan(FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist) ? ['be'] : ['be', 'cn'];
 }
 
 interface ReaderOptions extends SqlCredentials {
@@ -309,10 +356,22 @@ class SurveyReader extends SqlSession {
   }
 
   /** Runs a query. Returns an `unknown` value with the reason if it fails or the deadline has passed. */
-  async ask(statement: string): Promise<KnownOrUnknown<SqlRow[]>> {
+  ask(statement: string): Promise<KnownOrUnknown<SqlRow[]>> {
+    return this.#read(sql => sql.query(statement));
+  }
+
+  blacklistedIds(kinds: readonly BlacklistKind[]): Promise<KnownOrUnknown<string[]>> {
+    return this.#read(async sql => {
+      const ids: string[] = [];
+      for (const kind of kinds) ids.push(...(await readBlacklist(sql, kind)).map(({ backend_id }) => backend_id));
+      return ids;
+    });
+  }
+
+  async #read<T>(work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
     if (performance.now() > this.#deadlineMs) return unknownWithReason('the time limit was reached');
     try {
-      return knownValue(await this.once(sql => sql.query(statement)));
+      return knownValue(await this.once(work));
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       return unknownWithReason(bareStarRocksErrorText(error.message));
