@@ -8,6 +8,7 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { upgradeOrderViolations } from '#deploy/planner/prove/step-invariants.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import { recordOperationInRunProgress } from '#deploy/planner/world/operation.ts';
+import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -149,10 +150,13 @@ describe('a release that writes no image', () => {
   const SKIPPING = Array(3).fill([true, 'true']);
 
   it('ends the deploy with the line of cluster.yaml that goes on without one', () => {
-    const { desired, world } = change(THREE, '4.1.7', '4.1.8');
+    const { desired, world: start } = change(THREE, '4.1.7', '4.1.8');
+    const { waves } = simulateRun(desired, start, everything);
+    const upgradesFrontend = ({ action, service }: Step) => action === 'upgrade' && service === 'starrocks-fe';
+    const world = waves.find(wave => wave.steps.some(upgradesFrontend))?.worldBefore ?? start;
     const progress = initialRunProgress(world);
     recordOperationInRunProgress(progress, { kind: 'sql', statement: { kind: 'createImage', phase: 'before' } }, world);
-    const view = buildView({ desired, world: prepared(desired, world), request: everything, progress });
+    const view = buildView({ desired, world, request: everything, progress });
 
     const wait = decideNext(view);
 
