@@ -49,7 +49,13 @@ export async function applyPlan(
       signal,
       tabletDetails,
       steps: waves.flatMap(wave => wave.steps),
-      observe: (before, replicas) => machines.observe(before, { machines: [], probedHosts: 'all', replicas }),
+      observe: (before, replicas) =>
+        machines.observe(
+          before,
+          replicas === 'poll'
+            ? { machines: [], probedHosts: [], replicas, poll: ['rows'] }
+            : { machines: [], probedHosts: 'all', replicas },
+        ),
     },
   );
 
