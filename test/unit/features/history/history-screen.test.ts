@@ -97,6 +97,16 @@ describe('events without a run', () => {
     expect(events(withMachine(restarted, '10.0.0.1', machine => ({ ...machine, lock })))).toEqual([]);
   });
 
+  it('leave out what the last step of a killed run has done, and nothing else', () => {
+    const killedAt = (title: string) => [
+      runAt(12, { outcome: 'started', progress: 'stopped at node 2 of 6', ended: iso('12:02'), steps: [step(title)] }),
+    ];
+    expect(events(restarted, killedAt('upgrade starrocks-be on 10.0.0.2'))).toEqual([]);
+    expect(events(restarted, killedAt('upgrade starrocks-fe on 10.0.0.2'))).toEqual(RESTART);
+    expect(events(be({ started_at: iso('13:00') }), killedAt('upgrade starrocks-be on 10.0.0.2'))).toHaveLength(1);
+    expect(events(restarted, killedAt('reboot 10.0.0.2'), { bootMs: ms('12:04') })).toEqual([]);
+  });
+
   it("allow for a machine's wrong clock", () => {
     const ahead = withMachine(restarted, '10.0.0.2', machine => ({ ...machine, clock_skew_ms: 7_200_000 }));
     expect(events(ahead)).toEqual([]);

@@ -115,6 +115,16 @@ export function recordOfOpenRun(cluster: string, open: OpenRun, state: Unfinishe
   };
 }
 
+/** Returns the record with which a task begins. The record of its end replaces it. */
+export function recordOfBegunTask(
+  own: Pick<AuditRecord, 'cluster' | 'mode' | 'started'>,
+  firstStep: string,
+  provenance: RunProvenance,
+): AuditRecord {
+  const steps = [{ title: firstStep, outcome: 'running', started: own.started, ended: null }];
+  return commandRecord({ ...own, outcome: 'started', ended: own.started, steps }, provenance);
+}
+
 /** Returns how a run has ended, or how far it has come. */
 export const outcomeOfRun = ({ outcome, progress }: StoredRecord): string => progress ?? outcome;
 

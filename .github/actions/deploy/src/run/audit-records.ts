@@ -3,7 +3,7 @@ import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.
 import { redactData } from '../base/safe-text/redact.ts';
 import { isRunAlive } from '../planner/verify/unfinished-runs.ts';
 import { type RunRequest, requestIncludesHost } from '../planner/world/cluster-view.ts';
-import { newestOpenRuns } from '../planner/world/runs/open-runs.ts';
+import { newestOpenRuns } from '../planner/world/runs/succession.ts';
 import type { World } from '../planner/world/world.ts';
 import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/records/history.ts';
 import { gitOutput } from '../remote/repository/git-history.ts';
@@ -32,7 +32,9 @@ export function fallbackReportForKilledRun(report: RunReport, { provenance }: Ru
     hint: 'Deploy again: the next run checks the cluster and continues.',
   });
 
-  const failedReport: RunReport = { ...report, outcome: 'failed', problems: [cutOff] };
+  // The assessment is from before the first step.
+  const { assessment: _, ...rest } = report;
+  const failedReport: RunReport = { ...rest, outcome: 'failed', problems: [cutOff] };
   return { ...failedReport, record: auditRecord(failedReport, provenance.repository, world) };
 }
 

@@ -3,8 +3,9 @@ import { nullOnDeployError } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { type RunEnding, RunTracker, scopeOfRequest } from '../planner/plan/run-tracker.ts';
-import { openRunsOf } from '../planner/verify/unfinished-runs.ts';
-import { type OpenRuns, type RunOrigin, takesOverFrom } from '../planner/world/runs/open-runs.ts';
+import { isRunAlive, openRunsOf } from '../planner/verify/unfinished-runs.ts';
+import type { OpenRuns, RunOrigin } from '../planner/world/runs/open-runs.ts';
+import { takesOverFrom } from '../planner/world/runs/succession.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import { recordOfOpenRun } from '../report/audit-record.ts';
@@ -15,11 +16,14 @@ import { type FleetOperations, wrapFleet } from './converge-types.ts';
 import type { RunOptions } from './run-state.ts';
 import { keepTaskRecord } from './task-records.ts';
 
-/** Whether this run would end the work of an open run, even without a step. */
-export const takesOverOpenRun = ({ desired, mode, request }: RunOptions, world: World): boolean =>
-  openRunsOf({ desired: desired.cluster, world }).some(run =>
-    takesOverFrom({ mode, scope: scopeOfRequest(request) }, run),
-  );
+/** Whether this run would end the work of a stopped run, even without a step. */
+export function takesOverStoppedRun({ desired, mode, request }: RunOptions, world: World): boolean {
+  const view = { desired: desired.cluster, world };
+  const runs = openRunsOf(view);
+  if (runs.some(run => isRunAlive(view, run))) return false;
+
+  return runs.some(run => takesOverFrom({ mode, scope: scopeOfRequest(request) }, run));
+}
 
 const now = (): string => new Date().toISOString();
 

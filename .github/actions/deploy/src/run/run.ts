@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
-import type { Problem } from '../base/error.ts';
+import { nullOnDeployError, type Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
+import { withLimitedAdvice } from '../planner/rules/least-repair.ts';
 import { mayHaltLoads } from '../planner/rules/loads/loads.ts';
 import { type Deviation, demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
 import { healthDeviations } from '../planner/verify/health-deviations.ts';
@@ -14,7 +15,7 @@ import { loadReporterOf, reportHaltedLoads, reportOpenLoads } from '../planner/v
 import { verifyCluster } from '../planner/verify/verify.ts';
 import { readOnlyView } from '../planner/world/cluster-view.ts';
 import { LOAD_KINDS, listedLoads, resumesLoads } from '../planner/world/loads/load-jobs.ts';
-import { newestOpenRuns } from '../planner/world/runs/open-runs.ts';
+import { newestOpenRuns } from '../planner/world/runs/succession.ts';
 import { failuresAmongPostponedChanges, type Step } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
@@ -31,7 +32,7 @@ import { requestedHosts } from './chosen-hosts.ts';
 import { ClusterMachines } from './cluster-machines.ts';
 import { freeLocksOfDeadRuns, lockAndObserve, lockHosts } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
-import { OpenRunRecorder, takesOverOpenRun, withOpenRuns } from './open-run-recorder.ts';
+import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './open-run-recorder.ts';
 import {
   addFactsOfRunningNodes,
   addFactsOfWorkLeft,
@@ -213,7 +214,7 @@ async function change(run: Run, observed: World): Promise<void> {
     }
   } else {
     if (resumesLoads(options.request.intent)) run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
-    if (takesOverOpenRun(options, world)) await closeRunsWithoutWorkLeft(run, world, plan);
+    if (takesOverStoppedRun(options, world)) await closeRunsWithoutWorkLeft(run, world, plan);
   }
 
   reportLoads(run);
@@ -365,7 +366,10 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
 /** A run may have been killed after its last step, or reverted before its first. Only the list still has it then. */
 async function closeRunsWithoutWorkLeft(run: Run, observed: World, plan: Plan): Promise<void> {
   const { options, machines, report } = run;
-  const world = { ...observed, hosts: { ...observed.hosts, ...(await lockHosts(options, machines, observed, [])) } };
+  // Without the locks, the entry stays, and the report names it.
+  const lockedMachines = await nullOnDeployError(lockHosts(options, machines, observed, []));
+  if (lockedMachines === null) return;
+  const world = { ...observed, hosts: { ...observed.hosts, ...lockedMachines } };
 
   // Another run has worked while this one waited for the locks, so the plan is outdated.
   const [listBefore, list] = [observed, world].map(({ hosts }) =>
@@ -407,8 +411,10 @@ function reportLoads(run: Run): void {
   updateRunState(state, { ...loadReport, world, findings });
 }
 
-const healthOf = ({ desired }: RunOptions, world: World): Deviation[] =>
-  healthDeviations(readOnlyView(desired.cluster, world));
+function healthOf({ desired }: RunOptions, world: World): Deviation[] {
+  const view = readOnlyView(desired.cluster, world);
+  return withLimitedAdvice(view, healthDeviations(view));
+}
 
 const isWarning = ({ severity }: Deviation): boolean => severity === 'warning';
 
@@ -440,7 +446,9 @@ function deviationsOf({ options, state }: Run, undeployed: readonly Step[]): rea
     host === null || service === null ? [] : [nodeKey(host, service)],
   );
 
-  const allDeviations = verifyCluster(options.desired.cluster, worldBefore, world, new Set(touchedNodes));
+  const { cluster } = options.desired;
+  const verified = verifyCluster(cluster, worldBefore, world, new Set(touchedNodes));
+  const allDeviations = withLimitedAdvice(readOnlyView(cluster, world), verified);
   const deviations = demoteExpectedDeviationsToWarnings(allDeviations, [...postponed, ...undeployed]);
   // If the leader cannot be asked, the run's problems say so already.
   return problems.length === 0 ? deviations : deviations.filter(({ kind }) => kind !== 'unknown');

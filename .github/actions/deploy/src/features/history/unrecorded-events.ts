@@ -6,7 +6,7 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { runThatStopped } from '../../planner/verify/unfinished-runs.ts';
+import { LAST_OPERATION_MS, runThatStopped } from '../../planner/verify/unfinished-runs.ts';
 import type { ClusterNode, ClusterView } from '../../planner/world/cluster-view.ts';
 import { containerStatePhrase } from '../../planner/world/machines/observed-machine.ts';
 import { nodeNounOf } from '../../planner/world/nodes/placement.ts';
@@ -84,14 +84,15 @@ export function findUnrecordedEvents(facts: HistoryFacts): UnrecordedEvent[] {
 
 /** The record of a killed run ends when its last steps begin. Their statements arrive within this time. */
 const LAST_STATEMENT_MS = 10_000;
-/** A machine finishes the operation of a killed run, and a node may take minutes to stop. */
-const LAST_OPERATION_MS = 900_000;
 
 const isDuring = ({ started, ended, progress }: StoredRecord, atMs: number): boolean =>
   Date.parse(started) <= atMs && atMs <= Date.parse(ended) + (progress === undefined ? 0 : LAST_STATEMENT_MS);
 
 const hasStepFor = ({ steps }: StoredRecord, { service, host }: ClusterNode): boolean =>
   steps.some(({ title, started }) => started !== null && `${title} `.includes(` ${service.name} on ${host.address} `));
+
+const reboots = ({ steps }: StoredRecord, host: string): boolean =>
+  steps.some(({ title }) => title === stepTitle({ action: 'reboot', host, service: null }));
 
 /** Returns the killed runs whose last steps may have had an effect at this time. */
 const runsKilledShortlyBefore = ({ runs }: HistoryFacts, atMs: number): StoredRecord[] =>
@@ -121,9 +122,9 @@ function unrecordedBoot(facts: HistoryFacts, host: string): (Sighting & { readon
   const atMs = facts.tracesByAddress.get(host)?.bootMs ?? null;
   if (atMs === null || !isBetweenRuns(facts, rolloutsOn(facts, host), atMs)) return null;
 
-  const rebootTitle = stepTitle({ action: 'reboot', host, service: null });
-  const lastSteps = runsKilledShortlyBefore(facts, atMs).flatMap(({ steps }) => steps);
-  return lastSteps.some(({ title }) => title === rebootTitle) ? null : { text: 'HOSTS booted', host, atMs };
+  return runsKilledShortlyBefore(facts, atMs).some(run => reboots(run, host))
+    ? null
+    : { text: 'HOSTS booted', host, atMs };
 }
 
 const startMsOf = ({ container, machine }: ClusterNode): number =>
@@ -138,7 +139,10 @@ function unrecordedStart(facts: HistoryFacts, node: ClusterNode, atMs: number): 
   const { address } = node.host;
   const boot = unrecordedBoot(facts, address);
   const followsBoot = boot !== null && boot.atMs <= atMs && atMs < boot.atMs + BOOT_MS;
-  if (followsBoot || runsKilledShortlyBefore(facts, atMs).some(run => hasStepFor(run, node))) return [];
+  const isByKilledRun = runsKilledShortlyBefore(facts, atMs).some(
+    run => hasStepFor(run, node) || reboots(run, address),
+  );
+  if (followsBoot || isByKilledRun) return [];
 
   const text = `${service.name} on HOSTS restarted`;
   return isBetweenRuns(facts, rolloutsOn(facts, address), atMs) ? [{ text, host: address, atMs }] : [];

@@ -14,7 +14,7 @@ import {
 } from '../../remote/starrocks/cluster-state.ts';
 import { LOST_PASSWORD_HINT } from '../../remote/starrocks/session/login.ts';
 import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/session/retry.ts';
-import { auditRecord } from '../../report/audit-record.ts';
+import { auditRecord, recordOfBegunTask } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { awaitRecord } from '../../run/audit-records.ts';
 import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
@@ -94,6 +94,7 @@ interface PasswordRun {
   /** How to log in to an FE, with the old password. */
   readonly login: FeQueryOptions;
   readonly progress: Progress;
+  readonly started: Date;
   /** How long to retry the login at an FE that has not yet replayed the password change. */
   readonly replayRetryPolicy: RetryPolicy;
 }
@@ -122,7 +123,7 @@ export async function runPasswordChange(
     query_port: fe_ports.query_port,
     timeoutMs: timeouts.query * 1000,
   };
-  const run: PasswordRun = { options, change, machines, login, progress, replayRetryPolicy };
+  const run: PasswordRun = { options, change, machines, login, progress, started, replayRetryPolicy };
   try {
     await awaitWithCancellationDeadline(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
     const report = redactData(reportOf(run, started), secrets);
@@ -151,6 +152,7 @@ async function carryOut(run: PasswordRun): Promise<void> {
     // Lock the machines: a deploy that ran during the change would lose its login.
     await lockHosts(options, machines, initialObservedState(hosts, leader.statusRows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
+    await recordBegin(run, step.title);
     doing(step.title);
     await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.route, login), change).then(() => null));
   }
@@ -161,6 +163,14 @@ async function carryOut(run: PasswordRun): Promise<void> {
     if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(notAsked(address, why));
   }
   doing(null);
+}
+
+/** After a kill, only this record tells that the password may be the new one. */
+async function recordBegin({ options, machines, started }: PasswordRun, title: string): Promise<void> {
+  const { desired, mode, provenance } = options;
+  const run = { cluster: desired.cluster.cluster, mode, started: started.toISOString() };
+  const keepers = desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address));
+  await keepTaskRecord(machines.connections, keepers, recordOfBegunTask(run, title, provenance));
 }
 
 interface Leader {

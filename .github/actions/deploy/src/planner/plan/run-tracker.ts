@@ -3,16 +3,9 @@ import type { Problem } from '../../base/error.ts';
 import { pendingVersionChange } from '../rules/releases/release-turns.ts';
 import { type RunRequest, readOnlyView } from '../world/cluster-view.ts';
 import { clusterJsonDigest } from '../world/deployed-state.ts';
-import {
-  isOvertakenByOlderVersion,
-  newestOpenRuns,
-  type OpenRun,
-  type OpenRuns,
-  type RunOrigin,
-  type RunScope,
-  takesOverFrom,
-} from '../world/runs/open-runs.ts';
+import type { OpenRun, OpenRuns, RunOrigin, RunScope } from '../world/runs/open-runs.ts';
 import { RolloutCounter } from '../world/runs/rollout-counter.ts';
+import { isOvertakenByOlderVersion, newestOpenRuns, takesOverFrom } from '../world/runs/succession.ts';
 import { type Step, type StepAction, stepTitle, stoppedNodes } from '../world/step.ts';
 import { findNodeContainer, nodeKey, type World } from '../world/world.ts';
 
@@ -109,10 +102,9 @@ export class RunTracker {
   beginWave(steps: readonly Step[], { hosts }: World, now: string): OpenRuns {
     this.#rollout.begin(steps);
 
-    const notBackYet = Object.entries(this.#own.stopped_nodes).filter(([key, startedAt]) => {
-      const container = findNodeContainer(hosts, key);
-      return container?.state !== 'running' || container.started_at === startedAt;
-    });
+    const notBackYet = Object.entries(this.#own.stopped_nodes).filter(
+      ([key]) => findNodeContainer(hosts, key)?.state !== 'running',
+    );
     const stopping = [...stoppedNodes(steps.flatMap(({ operations }) => operations))].flatMap(key => {
       const container = findNodeContainer(hosts, key);
       return container?.state === 'running' ? [[key, container.started_at] as const] : [];

@@ -4,13 +4,20 @@ import { type Advice, anyOf, command, DEPLOY, waiting, way, worded } from '#comp
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import type { Verb } from '../../base/verbs.ts';
-import { allBackends, allFrontends, blacklistedBackends, type ClusterView } from '../world/cluster-view.ts';
+import {
+  allBackends,
+  allFrontends,
+  blacklistedBackends,
+  type ClusterNode,
+  type ClusterView,
+} from '../world/cluster-view.ts';
 import { memoize } from '../world/memoize.ts';
 import { blacklistEntriesForBackend } from '../world/nodes/blacklists.ts';
 import { isRunningOrRestarting } from '../world/nodes/node-state.ts';
 import { releaseAt } from '../world/releases/running-release.ts';
-import { isOvertakenByOlderVersion, newestOpenRuns, type OpenRun, takesOverFrom } from '../world/runs/open-runs.ts';
-import { positionText, type RolloutPosition } from '../world/runs/rollout-counter.ts';
+import type { OpenRun, RolloutPosition } from '../world/runs/open-runs.ts';
+import { positionText } from '../world/runs/rollout-counter.ts';
+import { isOvertakenByOlderVersion, newestOpenRuns, takesOverFrom } from '../world/runs/succession.ts';
 import { findReachedMachine, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
@@ -127,7 +134,7 @@ function adviceToFinish({ mode, goal, scope: { hosts, service, lost, has_command
     case 'reboot': {
       const sameCommand = has_command === true ? ' with the same `--before`' : '';
       const again = way`Run ${command(mode, place)}${sameCommand} to ${mode === 'reboot' ? 'finish it' : 'do it again'},`;
-      return anyOf(again, way`or ${isForAll ? '' : 'run '}${deploy} to end it here.`);
+      return anyOf(again, way`or ${command('start', place)} to end it here.`);
     }
     case 'stop':
       return anyOf(way`Run ${command(mode, place)} to finish it,`, way`or ${command('start', place)} to undo it.`);
@@ -153,13 +160,25 @@ export function runThatStopped(view: ClusterView, key: string): UnfinishedRun | 
   const node = [...allFrontends(view), ...allBackends(view)].find(one => one.key === key);
   if (node?.machine == null || isRunningOrRestarting(node) || node.container?.has_failed_to_start) return null;
 
-  // A container that has run since then was stopped by somebody else.
-  const { container } = node;
-  const record = openRunsOf(view).find(({ stopped_nodes: { [key]: startedAt } }) => {
-    const isBeingReplaced = container === null || container.state === 'created';
-    return startedAt !== undefined && (isBeingReplaced || container.started_at === startedAt);
-  });
+  const record = openRunsOf(view).find(run => run.stopped_nodes[key] !== undefined && !wasStartedSince(node, run));
   return record === undefined ? null : describeRun(view, lastAttempt(view, record));
+}
+
+/** A machine finishes the operation of a killed run, and a node may take minutes to stop. */
+export const LAST_OPERATION_MS = 900_000;
+
+/** Whether the node has run again after the run stopped it. Somebody else has stopped it then. */
+function wasStartedSince(
+  { key, container, machine, service }: ClusterNode,
+  { stopped_nodes, updated }: OpenRun,
+): boolean {
+  if (container === null || container.state === 'created' || container.started_at === stopped_nodes[key]) return false;
+
+  // An FE first exits by itself, and Docker restarts it in the middle of the stop. A person's start resets that count.
+  const startedMs = Date.parse(container.started_at) - (machine?.clock_skew_ms ?? 0);
+  const isPartOfStop =
+    service.kind === 'fe' && container.restarts > 0 && startedMs <= Date.parse(updated) + LAST_OPERATION_MS;
+  return !isPartOfStop;
 }
 
 /** The BEs that a run has put on blacklists, as `address/service`. */

@@ -5,8 +5,6 @@
  */
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Verb } from '../../../base/verbs.ts';
-import { reachedMachines, type World } from '../world.ts';
-import type { RolloutPosition } from './rollout-counter.ts';
 
 /** The content of `<deploy_dir>/state/history/open-runs`. */
 export interface OpenRuns {
@@ -47,6 +45,14 @@ export interface RunScope {
   readonly has_command?: true;
 }
 
+/** The nodes or machines that a rollout has begun last, counted from 1. Before the first, both numbers are 0. */
+export interface RolloutPosition {
+  readonly noun: 'node' | 'machine';
+  readonly first: number;
+  readonly last: number;
+  readonly total: number;
+}
+
 export interface OpenRun extends RunOrigin {
   /** The time of its last write, in ISO 8601. */
   readonly updated: string;
@@ -71,36 +77,4 @@ export interface OpenRun extends RunOrigin {
   readonly stopped_nodes: Readonly<Record<string, string>>;
   /** The nodes that its plan brings into the cluster, as `address/service`. */
   readonly joining_nodes: readonly string[];
-}
-
-/** Returns the newest list that a machine has; null if none has one. */
-export function newestOpenRuns(cluster: string, hosts: World['hosts']): OpenRuns | null {
-  const copies = [...reachedMachines(hosts).values()].flatMap(({ open_runs }) =>
-    open_runs?.cluster === cluster ? open_runs : [],
-  );
-  return copies.toSorted((a, b) => b.generation - a.generation || b.revision - a.revision)[0] ?? null;
-}
-
-/**
- * Whether a version of this program that keeps no list has deployed after the run. It may have finished the work, so
- * the run's position is no longer known.
- */
-export const isOvertakenByOlderVersion = ({ updated }: OpenRun, hosts: World['hosts']): boolean =>
-  [...reachedMachines(hosts).values()].some(
-    ({ last_deploy: marker }) =>
-      marker !== null && marker.format === undefined && Date.parse(marker.time) > Date.parse(updated),
-  );
-
-/** These two verbs undo each other. */
-const OPPOSITES: Readonly<Partial<Record<Verb, Verb>>> = { start: 'stop', stop: 'start' };
-
-/** Whether the later run leaves nothing of the earlier one if it succeeds: it finishes that work, or reverts it. */
-export function takesOverFrom(later: Pick<OpenRun, 'mode' | 'scope'>, earlier: OpenRun): boolean {
-  const doesSuchWork = ['deploy', earlier.mode, OPPOSITES[earlier.mode]].includes(later.mode);
-  const { hosts, service } = later.scope;
-
-  const includesAll = (addresses: readonly string[] = []): boolean =>
-    addresses.length > 0 && addresses.every(address => hosts?.includes(address));
-  const coversHosts = hosts === undefined || includesAll(earlier.scope.hosts) || includesAll(earlier.planned_hosts);
-  return doesSuchWork && coversHosts && (service === undefined || service === earlier.scope.service);
 }

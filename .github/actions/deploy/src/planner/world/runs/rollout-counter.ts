@@ -1,17 +1,10 @@
 import { RESTART_ACTIONS, type Step, type StepAction } from '../step.ts';
 import { nodeKey } from '../world.ts';
+import type { RolloutPosition } from './open-runs.ts';
 
 type CountedStep = Pick<Step, 'action' | 'host' | 'service'>;
 
 const NODE_ACTIONS: ReadonlySet<StepAction> = new Set([...RESTART_ACTIONS, 'replace']);
-
-/** The nodes or machines that a rollout has begun last, counted from 1. Before the first, both numbers are 0. */
-export interface RolloutPosition {
-  readonly noun: 'node' | 'machine';
-  readonly first: number;
-  readonly last: number;
-  readonly total: number;
-}
 
 /** Returns `node 3 of 8` or `nodes 3–5 of 8`. */
 export const positionText = ({ noun, first, last, total }: RolloutPosition): string =>
