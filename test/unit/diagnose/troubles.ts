@@ -368,16 +368,13 @@ export const TROUBLES: readonly Trouble[] = [
     world: stoppedFes,
     steps: ['start', 'start'],
   },
-  ...(['register', 'deploy'] as const).map(
-    (verb, way): Trouble => ({
-      code: 'D_WAITS_TO_BE_ADDED',
-      what: verb,
-      node: BE,
-      sickness: { row: null, answer: knownValue(true) },
-      way,
-      steps: ['register'],
-    }),
-  ),
+  {
+    code: 'D_WAITS_TO_BE_ADDED',
+    what: 'register',
+    node: BE,
+    sickness: { row: null, answer: knownValue(true) },
+    steps: ['register'],
+  },
   {
     code: 'D_WRONG_HELPER',
     what: 'an edited start script',
@@ -395,16 +392,13 @@ export const TROUBLES: readonly Trouble[] = [
     ),
     steps: ['start'],
   },
-  ...(['start', 'deploy'] as const).map(
-    (verb, way): Trouble => ({
-      code: 'D_STOPPED',
-      what: verb,
-      node: BE,
-      sickness: { container: { state: 'exited' } },
-      way,
-      steps: ['start'],
-    }),
-  ),
+  {
+    code: 'D_STOPPED',
+    what: 'start',
+    node: BE,
+    sickness: { container: { state: 'exited' } },
+    steps: ['start'],
+  },
   {
     code: 'D_NOT_DEPLOYED',
     what: 'a removed container',
@@ -433,7 +427,7 @@ export const TROUBLES: readonly Trouble[] = [
     what: 'a machine that is away',
     node: SICK,
     reached: [() => false, 'E_UNREACHABLE', 'connect ETIMEDOUT'],
-    way: 2,
+    way: 1,
     steps: [],
   },
 ];

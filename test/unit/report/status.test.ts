@@ -43,13 +43,14 @@ describe('while one machine is off and the other FEs do not answer in time', () 
       10.0.0.3  down  down  3.3.18         it is down already
 
       ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
-        Look at the machine’s console. If it is gone for good, replace its address in
-        cluster.yaml with that of a new machine, and deploy. If it is away for a
-        while, set \`maintenance: true\` for it.
+        Look at the machine’s console. If it is away for a while, set \`maintenance:
+        true\` for it. If it is gone for good, replace its address in cluster.yaml with
+        that of a new machine, and deploy.
       ✗ FE on 10.0.0.1–2: The node did not answer in time: it is busy, waits for a
         machine that is off, or hangs.
         | no answer within 20 s
-        Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
+        Look again in a minute. If it stays silent, read its \`logs\`, and run \`npm run
+        repair -- restart --hosts 10.0.0.1 --service starrocks-fe\`.
       "
     `);
   });
@@ -67,16 +68,16 @@ describe('while one machine is off and the other FEs do not answer in time', () 
       10.0.0.3  unknown  unknown  ?              not known: no answer
 
       ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
-        Look at the machine’s console. If it is gone for good, replace its address in
-        cluster.yaml with that of a new machine, and deploy. If it is away for a
-        while, set \`maintenance: true\` for it.
+        Look at the machine’s console. If it is away for a while, set \`maintenance:
+        true\` for it. If it is gone for good, replace its address in cluster.yaml with
+        that of a new machine, and deploy.
       ✗ FE on 10.0.0.1–2: The node did not answer in time: it is busy, waits for a
         machine that is off, or hangs.
         | no answer within 20 s
-        Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
-      ✗ The cluster: expected the leader's rows, found no FE returned the leader's
-        rows.
-        Look again in a minute: FEs are slow to answer.
+        Look again in a minute. If it stays silent, read its \`logs\`, and run \`npm run
+        repair -- restart --hosts 10.0.0.1 --service starrocks-fe\`.
+
+      Not shown: 1 more message. --details shows everything.
       "
     `);
   });
@@ -108,7 +109,8 @@ it('status fails for one slow node in an otherwise healthy cluster', () => {
     ✗ BE on 10.0.0.2: The node did not answer in time: it is busy, waits for a
       machine that is off, or hangs.
       | no answer within 20 s
-      Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
+      Look again in a minute. If it stays silent, read its \`logs\`, and run \`npm run
+      repair -- restart --hosts 10.0.0.2 --service starrocks-be\`.
     "
   `);
 });
@@ -132,7 +134,7 @@ describe('after `stop`', () => {
       ✗ FE and BE on 10.0.0.1–3: Somebody stopped it, or the machine was restarted
         while it was stopped.
         | its container has exited
-        Run \`npm run repair -- start\`, or deploy.
+        Run \`npm run repair -- start\`.
       · A deploy starts 3 FEs and 3 BEs.
       "
     `);

@@ -9,7 +9,6 @@ import {
   phrase,
   type RemedyPhrase,
   revertKey,
-  singleWay,
   waiting,
   way,
   worded,
@@ -28,7 +27,7 @@ import { findMisplacedData } from '../planner/world/disks/misplaced-data.ts';
 import { isKeptFromStarting, missingDataDiskOf, missingMountsOf } from '../planner/world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../planner/world/disks/older-copies.ts';
 import { containerStatePhrase } from '../planner/world/machines/observed-machine.ts';
-import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/nodes/node-advice.ts';
+import { adviceForForeignData, dockerStop, MOUNT_IT, RUN_DEPLOY } from '../planner/world/nodes/node-advice.ts';
 import {
   emptiedStorageFolders,
   isContainerRunning,
@@ -125,14 +124,14 @@ const rejoinAdvice = (evidence: NodeEvidence): Advice => way`${rejoinDamaged(evi
 
 /** Returns what starts a node that has no data left. `rejoin` first checks that the others have everything. */
 const startEmpty = ({ node }: NodeEvidence): RemedyPhrase =>
-  canRejoin(node) ? phrase`run ${rejoinCommand(node, 'empty')}` : DEPLOY;
+  canRejoin(node) ? phrase`run ${rejoinCommand(node, 'empty')}` : RUN_DEPLOY;
 
 const keepsSomeData = ({ node: { machine, service } }: NodeEvidence): boolean =>
   machine?.be[service.name]?.storage === 'partial';
 
 /** A deploy only waits for a container that runs, so the node must stop before it gets the compiled files back. */
 const editedFilesAdvice = ({ node }: NodeEvidence): Advice =>
-  way`Run ${dockerStop(node)} on that machine, then ${DEPLOY}: that puts the compiled files back, and starts the node.`;
+  way`Run ${dockerStop(node)} on that machine, then ${RUN_DEPLOY}: that puts the compiled files back, and starts the node.`;
 
 const unreadableDataAdvice = (evidence: NodeEvidence): Advice =>
   anyOf(ROLL_BACK, way`Otherwise ${rejoinDamaged(evidence)}.`);
@@ -180,7 +179,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         : null,
     ),
     cause: 'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
-    advice: way`${DEPLOY}. If the pull fails, run \`docker pull\` for that image on the machine: the error shows whether the registry, the name or the login is wrong.`,
+    advice: way`${RUN_DEPLOY}. If the pull fails, run \`docker pull\` for that image on the machine: the error shows whether the registry, the name or the login is wrong.`,
   },
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
@@ -200,7 +199,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         ? dockerErrorSymptom(/\S/)(evidence)
         : null,
     cause: 'Docker could not start its container.',
-    advice: way`${byHand('other', 'fix the error that Docker reports on that machine')}, then ${DEPLOY}.`,
+    advice: way`${byHand('other', 'fix the error that Docker reports on that machine')}, then ${RUN_DEPLOY}.`,
   },
   {
     code: 'D_OPEN_FILES',
@@ -235,7 +234,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_OTHER_PROCESSOR',
     symptom: logLineSymptom(/exec format error/i),
     cause: 'Its image is for another kind of processor.',
-    advice: way`${byHand('remove-container', 'delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`)')}, then ${DEPLOY}.`,
+    advice: way`${byHand('remove-container', 'delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`)')}, then ${RUN_DEPLOY}.`,
   },
   causeFromCondition(
     PORTS_ARE_FREE,
@@ -381,7 +380,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'This FE was dropped from the cluster and still has the metadata of its old identity.',
-    advice: way`${DEPLOY}: it moves that metadata aside and lets the FE join again.`,
+    advice: way`${RUN_DEPLOY}: it moves that metadata aside and lets the FE join again.`,
   },
   {
     code: 'D_META_PARTIAL',
@@ -395,7 +394,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'Its metadata is incomplete: a join was interrupted, or files were lost.',
-    advice: way`${DEPLOY}: it moves the broken metadata aside and lets the FE join again from the others.`,
+    advice: way`${RUN_DEPLOY}: it moves the broken metadata aside and lets the FE join again from the others.`,
   },
   {
     code: 'D_NEWER_META',
@@ -476,7 +475,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     advice: evidence =>
       anyOf(
         way`If a disk is not mounted, ${MOUNT_IT}.`,
-        way`Otherwise ${DEPLOY} now: that stops the BE first.${keepsSomeData(evidence) ? '' : phrase` If it stays down, ${startEmpty(evidence)}.`}`,
+        way`Otherwise ${RUN_DEPLOY} now: that stops the BE first.${keepsSomeData(evidence) ? '' : phrase` If it stays down, ${startEmpty(evidence)}.`}`,
       ),
   },
   {
@@ -492,7 +491,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     advice: evidence =>
       anyOf(
         way`If a disk is not mounted, ${MOUNT_IT} and restart the container.`,
-        way`If the data is lost for good, ${keepsSomeData(evidence) ? DEPLOY : startEmpty(evidence)}: the node starts without that data if the other nodes have it.`,
+        way`If the data is lost for good, ${keepsSomeData(evidence) ? RUN_DEPLOY : startEmpty(evidence)}: the node starts without that data if the other nodes have it.`,
       ),
   },
   {
@@ -528,7 +527,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     ),
     cause:
       'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and bootstrapped its own.',
-    advice: way`Stop that FE with ${byHand('stop-container', '`docker stop starrocks-fe`')}. ${byHand('move-data-aside', 'move its metadata folder aside by hand, and both files `member`')}: in state/fe, and in the state folder beside the metadata. Then ${DEPLOY}: it joins again.`,
+    advice: way`Stop that FE with ${byHand('stop-container', '`docker stop starrocks-fe`')}. ${byHand('move-data-aside', 'move its metadata folder aside by hand, and both files `member`')}: in state/fe, and in the state folder beside the metadata. Then ${RUN_DEPLOY}: it joins again. That gives up what clients have created through this FE.`,
   },
   {
     code: 'D_CLUSTER_ID',
@@ -592,7 +591,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_NODE_TYPE',
     symptom: errMsgColumnSymptom(/Unmatched node type/i),
     cause: 'It is registered as a BE and runs as a compute node, or the other way round.',
-    advice: way`${byHand('other', 'drop the row that was added by hand')}, and ${DEPLOY}: that registers the node as what it is.`,
+    advice: way`${byHand('other', 'drop the row that was added by hand')}, and ${RUN_DEPLOY}: that registers the node as what it is.`,
   },
   {
     code: 'D_FE_PORTS_DIFFER',
@@ -601,7 +600,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
     cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
-    advice: way`${byHand('stop-container', 'stop the FE with the other port')}, remove its row with ${command('drop', {}, { reason: 'port' })}, and ${DEPLOY}.`,
+    advice: way`${byHand('stop-container', 'stop the FE with the other port')}, remove its row with ${command('drop', {}, { reason: 'port' })}, and ${RUN_DEPLOY}.`,
   },
   causeFromCondition(
     CLOCK_MATCHES_FRONTENDS,
@@ -628,7 +627,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'No quorum of followers is up, so none of them opens its ports.',
-    advice: way`Run ${command('start')}: it starts all FEs together.`,
+    advice: way`Run ${command('start')}: it starts the FEs together.`,
   },
   {
     code: 'D_LOST_LEADERSHIP',
@@ -656,7 +655,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
           : null,
     ),
     cause: 'It runs and waits to be registered.',
-    advice: anyOf(way`Run ${command('register')},`, way`or ${DEPLOY}.`),
+    advice: way`Run ${command('register')}.`,
   },
   {
     code: 'D_WRONG_HELPER',
@@ -682,13 +681,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'It waits for an FE to join, and none of the FEs that it knows is ready.',
-    advice: singleWay({ run: 'start' }, 'Start one of those FEs first; `diagnose` shows why it is down.'),
+    advice: way`Start one of those FEs first: ${command('start')}. \`diagnose\` shows why it is down.`,
   },
   {
     code: 'D_LEADER_UNREACHABLE',
     symptom: symptomOnlyForNodeKind('fe', refusedConnectionSymptom),
     cause: 'The FE that it wants to join is not up yet.',
-    advice: singleWay({ run: 'start' }, 'Start that FE first; `diagnose` shows why it is down.'),
+    advice: way`Start that FE first: ${command('start')}. \`diagnose\` shows why it is down.`,
   },
   // --- a BE cannot register
   {
@@ -704,10 +703,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
     ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
-    advice: singleWay(
-      { run: 'start' },
-      'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
-    ),
+    advice: way`Start the FEs first: ${command('start')}. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.`,
   },
   {
     code: 'D_ERROR_ANSWER',
@@ -743,7 +739,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     advice: ({ node }) =>
       anyOf(
         way`${LOOK_AGAIN}.`,
-        way`If it stays silent, read its ${LOGS}, and ${worded({ run: 'restart', ...placeOfNode(node) }, 'restart it')}.`,
+        way`If it stays silent, read its ${LOGS}, and run ${command('restart', placeOfNode(node))}.`,
       ),
   },
   {
@@ -760,7 +756,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: evidence =>
       isKeptFromStarting(evidence.node) || stoppingRun(evidence) !== null ? null : containerStoppedSymptom(evidence),
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
-    advice: anyOf(way`Run ${command('start')},`, way`or ${DEPLOY}.`),
+    advice: way`Run ${command('start')}.`,
   },
   {
     code: 'D_NOT_DEPLOYED',
@@ -769,7 +765,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       return machine !== null && container === null && stoppingRun(evidence) === null ? 'there is no container' : null;
     },
     cause: 'It was never deployed to this machine, or its container was removed.',
-    advice: way`${DEPLOY}.`,
+    advice: way`${RUN_DEPLOY}.`,
   },
   {
     code: 'D_STARTING',

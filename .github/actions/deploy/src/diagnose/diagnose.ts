@@ -25,8 +25,10 @@ import {
   SSH_FORWARDING_FIX,
   SSH_FORWARDS_PORTS,
 } from '../planner/conditions/network.ts';
+import { limitAdviceOfTroubles } from '../planner/rules/least-repair.ts';
 import { cloneProblem } from '../planner/rules/machines/clones.ts';
 import { unfinishedRecoveryProblems } from '../planner/rules/recovery/recover-refusals.ts';
+import { runThatStopped } from '../planner/verify/unfinished-runs.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -75,7 +77,19 @@ export function diagnoseCluster(
   changes: ReadonlyMap<string, string> = new Map(),
 ): Diagnosis[] {
   const view = readOnlyView(desired, world);
-  return withStrandedFrontends(view, diagnoseNodes(view, answers, changes));
+  return withLeastRepair(view, withStrandedFrontends(view, diagnoseNodes(view, answers, changes)));
+}
+
+/** The advice of an unfinished run repeats that run, and stays as it is. */
+function withLeastRepair(view: ClusterView, diagnoses: readonly Diagnosis[]): Diagnosis[] {
+  const own = diagnoses.filter(({ node, code }) => code !== 'D_STOPPED' || runThatStopped(view, node) === null);
+  const troubles = own.map(diagnosis => ({ node: diagnosis.node, advice: adviceOfDiagnosis(diagnosis) }));
+  const advice = limitAdviceOfTroubles(view, troubles);
+
+  return diagnoses.map(diagnosis => {
+    const limited = advice[own.indexOf(diagnosis)];
+    return limited === undefined ? diagnosis : { ...diagnosis, ...asTodo(limited) };
+  });
 }
 
 function diagnoseNodes(
@@ -259,7 +273,7 @@ export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string):
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
   const answer: ProbeAnswer = { containers: {}, logs, connectResultsByTarget: {}, machineFacts: {} };
   const found = diagnoseNode(collectNodeEvidence(v, node, new Map([[node.host.address, answer]])));
-  return found.find(({ code }) => !VAGUE.has(code)) ?? null;
+  return withLeastRepair(v, found).find(({ code }) => !VAGUE.has(code)) ?? null;
 }
 
 /**
@@ -425,8 +439,8 @@ const silentMachine = (host: CompiledHost, v: ClusterView): Omit<UnreachedCause,
     : 'The machine does not answer over SSH: it is down, or its network is.',
   advice: anyOf(
     manualWay('Look at the machine’s console.', 'reconnect'),
-    adviceForGoneMachine(v, host),
     way`If it is away for a while, set ${yamlLine('maintenance', true)} for it.`,
+    adviceForGoneMachine(v, host),
   ),
 });
 

@@ -2,7 +2,12 @@ import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, way } from '#compiler/health/way-out.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
 import { adviceToRestoreCluster } from '../planner/world/nodes/node-advice.ts';
-import { goneVoters, machinesToCallLost, recoverCommand } from '../planner/world/recovery/lost-majority.ts';
+import {
+  goneVoters,
+  machinesToCallLost,
+  RECOVERY_COST,
+  recoverCommand,
+} from '../planner/world/recovery/lost-majority.ts';
 import { survivorsOf } from '../planner/world/recovery/surviving-metadata.ts';
 import { asTodo, type Diagnosis } from './diagnosis.ts';
 import type { NodeEvidence } from './evidence.ts';
@@ -57,5 +62,5 @@ function lastResort(evidence: NodeEvidence, failed: ReadonlySet<string>): Advice
   const hasOtherSurvivor = survivorsOf(view, failed).some(({ host }) => !failed.has(host.address));
   if (!hasOtherSurvivor) return stopsAtEntry(evidence) ? null : adviceToRestoreCluster(view);
 
-  return way`As a last resort, run ${recoverCommand(machinesToCallLost(view, goneVoters(view, failed)))}.`;
+  return way`As a last resort, run ${recoverCommand(machinesToCallLost(view, goneVoters(view, failed)))}. ${RECOVERY_COST}`;
 }

@@ -85,8 +85,9 @@ describe('rejoin', () => {
 
   it('refuses a node that has no container or is not registered, and advises a deploy', () => {
     const bare = withMachine(brokenFe, B, machine => ({ ...machine, containers: [] }));
-    expect(refusal(bare, FE)).toMatchObject({ code: 'E_REJOIN', hint: 'Deploy.' });
-    expect(refusal(withoutFrontend(brokenFe, B), FE)).toMatchObject({ code: 'E_REJOIN', hint: 'Deploy.' });
+    const advised = { code: 'E_REJOIN', ways_out: [[{ run: 'deploy', host: B, service: 'starrocks-fe' }]] };
+    expect(refusal(bare, FE)).toMatchObject(advised);
+    expect(refusal(withoutFrontend(brokenFe, B), FE)).toMatchObject(advised);
   });
 
   it('refuses if cluster.yaml names a data folder that the container does not mount', () => {

@@ -86,7 +86,7 @@ export function planHeadline(
   // The headline of a stop, start, reboot or change of role need not add "restarts no node".
   const isTask =
     rebooted.size > 0 ||
-    ofNodes.some(({ action }) => action === 'convert') ||
+    ofNodes.some(({ action }) => ['convert', 'rejoin', 'aside', 'forget'].includes(action)) ||
     stepsOfStayingNodes(ofNodes).some(({ action }) => ['stop', 'start'].includes(action));
   if (parts.length > 0) return [...parts, ...(isTask ? [] : ['restarts no node'])].join('; ');
   const touched = new Set(steps.flatMap(step => step.host ?? []));
@@ -281,6 +281,9 @@ function nodeTexts(steps: readonly Step[]): string[] {
     ...clause('adds', others(nodes('join', 'add', 'register'))),
     ...clause('takes', others(removed), ' out'),
     ...clause('keeps', nodes('undrain')),
+    ...clause('moves the data of', nodes('rejoin'), ' aside, and lets it copy everything from the others'),
+    ...clause('moves the data of', nodes('aside', 'clear'), ' aside'),
+    ...clause('gives up the lost data of', nodes('forget')),
     ...counts('takes over', 'adopt', ' without a restart'),
     ...counts('stops', 'stop'),
     ...counts('starts', 'start'),

@@ -149,8 +149,37 @@ export type PlannerDecision =
   | { readonly kind: 'done'; readonly postponed?: readonly PostponedChange[] };
 
 /** Title of a step in plans, logs and reports: `restart starrocks-be on 10.0.0.11`. */
-export const stepTitle = ({ action, host, service }: Pick<Step, 'action' | 'host' | 'service'>): string =>
-  TITLES[action].replaceAll(/SERVICE|HOST/g, word => (word === 'HOST' ? (host ?? 'the cluster') : String(service)));
+export function stepTitle(step: Pick<Step, 'action' | 'host' | 'service'> & Partial<Pick<Step, 'operations'>>): string {
+  const { action, host, service, operations = [] } = step;
+  const [title = TITLES[action]] = operations.flatMap(operation => otherTitle(action, operation) ?? []);
+  return title.replaceAll(/SERVICE|HOST/g, word => (word === 'HOST' ? (host ?? 'the cluster') : String(service)));
+}
+
+/** Returns the title of a step that does, by this operation, something else than most steps of its kind. */
+function otherTitle(action: StepAction, operation: Operation): string | null {
+  switch (operation.kind) {
+    case 'writeSwitches':
+      return action === 'note' && operation.switches === null
+        ? 'delete the saved tablet balancing settings on HOST'
+        : null;
+    case 'writeImageGuard':
+      return action === 'guard' && operation.guard === null
+        ? 'delete the saved setting for metadata images on HOST'
+        : null;
+    case 'asideStorage':
+      return action === 'wake' ? 'move the cache of SERVICE on HOST aside, and start it' : null;
+    case 'retire':
+      return action === 'remember' ? 'prepare the empty FE on HOST to join again' : null;
+    case 'sql': {
+      const { statement } = operation;
+      const allowsRepair =
+        statement.kind === 'setSwitches' && statement.switches.tablet_sched_max_scheduling_tablets !== '0';
+      return action === 'hold' && allowsRepair ? 'allow tablet repair, with balancing off' : null;
+    }
+    default:
+      return null;
+  }
+}
 
 /** Returns `address/service` of each node that these operations stop, even if only for a moment. */
 export const stoppedNodes = (operations: readonly Operation[]): ReadonlySet<string> =>

@@ -58,7 +58,7 @@ import { waitUntil } from '../wait-limit.ts';
 
 const MOUNT_AND_DEPLOY = way`If a disk is not mounted, ${MOUNT_IT} and ${DEPLOY} again.`;
 const DISKS_LOST = yamlLine('disks_lost', true);
-const GIVE_UP_STORAGE = phrase`write ${DISKS_LOST} at this host in cluster.yaml and ${DEPLOY}: the BE starts empty, and StarRocks copies what other BEs have`;
+const GIVE_UP_STORAGE = phrase`write ${DISKS_LOST} at this host in cluster.yaml and ${DEPLOY}: the BE starts empty, StarRocks copies what other BEs have, and the rest is lost`;
 
 const backendsRunningWithoutData = (view: ClusterView): readonly BeNode[] =>
   view.backends.filter(node => node.isSelectedForRun && isRunningWithLostData(node));
@@ -181,7 +181,7 @@ function adviceForLostDisk(view: ClusterView, node: BeNode): Advice | null {
     return adviceForUnhealthyMember(view, backendsWithData);
   }
 
-  return way`If its data is lost for good, write ${DISKS_LOST} at ${node.host.address} in cluster.yaml and ${DEPLOY}: the BE starts without that data, and StarRocks copies what other BEs have.`;
+  return way`If its data is lost for good, write ${DISKS_LOST} at ${node.host.address} in cluster.yaml and ${DEPLOY}: the BE starts without that data, StarRocks copies what other BEs have, and the rest is lost.`;
 }
 
 /** Whether a new folder of the BE is not empty, so that its data may be there. `unmovableDataProblems` reports that. */

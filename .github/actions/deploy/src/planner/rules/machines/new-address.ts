@@ -12,7 +12,7 @@ import {
 import { memberEndpoint, renameHostSql } from '../../world/nodes/member-rows.ts';
 import { hasRecentHeartbeat } from '../../world/nodes/member-state.ts';
 import { quorumOf } from '../../world/nodes/quorum.ts';
-import { goneVoters, machinesToCallLost, recoverCommand } from '../../world/recovery/lost-majority.ts';
+import { goneVoters, machinesToCallLost, RECOVERY_COST, recoverCommand } from '../../world/recovery/lost-majority.ts';
 import { placeOfNode, type Refusal } from '../../world/refusal.ts';
 import type { PlannerDecision } from '../../world/step.ts';
 import { nodeProblem, runStepsDecisionOrNull } from '../rule.ts';
@@ -151,7 +151,7 @@ function movedWithoutLeader(view: ClusterView): Refusal[] {
     const advice = anyOf(
       way`${byHand('other', `give the machine its address ${oldAddress} back, also in cluster.yaml`)}, and ${DEPLOY}.`,
       'An address can change while other FEs have a quorum, as two of three are.',
-      way`If the old address is gone for good, run ${recoverCommand(machinesToCallLost(view, goneVoters(view)))}.`,
+      way`If the old address is gone for good, run ${recoverCommand(machinesToCallLost(view, goneVoters(view)))}. ${RECOVERY_COST}`,
     );
     return nodeProblem(node, 'E_ADDRESS_MOVED', message, advice);
   });

@@ -1,14 +1,16 @@
-import { DEPLOY, way } from '#compiler/health/way-out.ts';
+import { way } from '#compiler/health/way-out.ts';
 import {
   type ClusterNode,
   type ClusterView,
   isSelectedAndReachable,
   wasNodeNeverDeployed,
 } from '../../world/cluster-view.ts';
+import { RUN_DEPLOY } from '../../world/nodes/node-advice.ts';
 import { isDown } from '../../world/nodes/node-state.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
-import { startProblem } from '../../world/refusal.ts';
+import { placeOfNode, startProblem } from '../../world/refusal.ts';
 import type { PlannerDecision } from '../../world/step.ts';
+import { limitAdvice } from '../least-repair.ts';
 import { refuseIfAnyProblems } from '../rule.ts';
 
 const isDownWithoutContainer = (node: ClusterNode): boolean => node.container === null && isDown(node);
@@ -22,10 +24,14 @@ export function refuseMissingContainersRule(view: ClusterView): PlannerDecision 
   const deployedNodes = chosenNodes.filter(node => !wasNodeNeverDeployed(node));
   const nodesToStart = deployedNodes.length > 0 ? deployedNodes : chosenNodes;
 
-  const advice = way`${DEPLOY}: that creates the container, and keeps the node's data.`;
-  const problems = nodesToStart
-    .filter(isDownWithoutContainer)
-    .map(node => startProblem(node, 'E_NO_CONTAINER', `${node.service.name} has no container to start.`, advice));
+  const missing = nodesToStart.filter(isDownWithoutContainer);
+  if (missing.length === 0) return null;
+
+  const toCreate = way`${RUN_DEPLOY}: that creates the container, and keeps the node's data.`;
+  const advice = deployedNodes.length > 0 ? limitAdvice(view, toCreate, missing.map(placeOfNode)) : toCreate;
+  const problems = missing.map(node =>
+    startProblem(node, 'E_NO_CONTAINER', `${node.service.name} has no container to start.`, advice),
+  );
   return refuseIfAnyProblems(problems);
 }
 

@@ -35,6 +35,7 @@ import {
   isElectionStuck,
   lostMajorityProblem,
   machinesToCallLost,
+  RECOVERY_COST,
   recoverCommand,
   recoveringFrontend,
 } from '../../world/recovery/lost-majority.ts';
@@ -86,7 +87,7 @@ function adviceToEndRecovery(view: ClusterView, survivor: FeNode): Advice {
     way`If a new release or setting is the cause, ${revertCommit}, run ${removeContainer} there, and then ${recoverCommand(unseen)}.`,
     hasLastMetadata
       ? anyOf(adviceToFindMetadata(view), adviceToRestoreCluster(view))
-      : way`If its data is damaged, run ${recoverCommand([...new Set([...lostAddresses, host])])}.`,
+      : way`If its data is damaged, run ${recoverCommand([...new Set([...lostAddresses, host])])}. ${RECOVERY_COST}`,
   );
 }
 
@@ -180,7 +181,7 @@ function unnamedMachineProblems(view: ClusterView, addresses: readonly string[])
   return cannotRecover(
     null,
     `${unnamed.join(', ')} may have newer metadata or data, and --lost does not name ${unnamed.length === 1 ? 'it' : 'them'}`,
-    way`Bring back what you can. If they are gone for good, run ${recoverCommand([...addressesCalledLost(view), ...unnamed])}.`,
+    way`Bring back what you can. If they are gone for good, run ${recoverCommand([...addressesCalledLost(view), ...unnamed])}. ${RECOVERY_COST}`,
   );
 }
 
@@ -275,7 +276,7 @@ function unreadJournalProblems(view: ClusterView, { host: { address } }: FeNode)
   if (journalEnd?.known !== false || isCalledLost(view, address)) return [];
 
   const reason = `the journal on ${address} may be the newest, and cannot be read (${journalEnd.reason})`;
-  const advice = way`If it is damaged, run ${recoverCommand([...addressesCalledLost(view), address])}.`;
+  const advice = way`If it is damaged, run ${recoverCommand([...addressesCalledLost(view), address])}. ${RECOVERY_COST}`;
   return cannotRecover(address, reason, advice);
 }
 
@@ -298,7 +299,7 @@ function adviceForIntactQuorum(view: ClusterView, { voters }: Quorum): Advice {
   const recover = recoverCommand(machinesToCallLost(view, voterAddresses));
   return anyOf(
     way`If its metadata is current, ${DEPLOY}: that starts it.`,
-    way`If it has come back from a snapshot, the BEs may have newer writes: ${byHand('other', 'keep the FE stopped')}, and run ${recover}.`,
+    way`If it has come back from a snapshot, the BEs may have newer writes: ${byHand('other', 'keep the FE stopped')}, and run ${recover}. That gives up the changes to tables and users since the snapshot.`,
   );
 }
 

@@ -113,7 +113,7 @@ function adviceForLosses({ desired, request }: ClusterView, gap: MetadataGap): A
         way`If you can, ${byHand('other', 'start a lost BE again, but not its FE')}, and run ${recoverAgain}.`,
         way`If not, save what you need, run ${acceptLoss}, deploy, and ${RESTORE_TABLES}.`,
       )
-    : way`Save what you need. Then run ${acceptLoss}.`;
+    : way`Save what you need. Then run ${acceptLoss}. That gives up what is listed here.`;
 
   return anyOf(forCounters, forData);
 }
@@ -126,7 +126,7 @@ export function refusedCountersProblem(lost: readonly string[], losses: readonly
   const message = `StarRocks has refused to raise ${plural(losses.length, 'AUTO_INCREMENT counter')}. The cluster answers queries, and takes no writes.`;
   const advice = anyOf(
     way`${byHand('other', 'fix the cause')}, and run ${recoverCommand(lost)}.`,
-    way`Or run ${recoverCommand(lost, { 'accept-loss': '' })}.`,
+    way`Or run ${recoverCommand(lost, { 'accept-loss': '' })}. That gives up unique ids in these tables: new rows may repeat old ones.`,
   );
   return { ...planProblem('E_RECOVERY_LOSS', null, message, advice), detail: losses };
 }

@@ -2,17 +2,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
-import {
-  type Advice,
-  anyOf,
-  byHand,
-  command,
-  DEPLOY,
-  RUN_AGAIN,
-  singleWay,
-  waiting,
-  way,
-} from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, byHand, command, RUN_AGAIN, singleWay, waiting, way } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../../base/error.ts';
 import { backendDataBytes } from '../../world/byte-sizes.ts';
 import {
@@ -36,6 +26,7 @@ import {
   adviceForUnhealthyMember,
   DIAGNOSE,
   MOUNT_IT,
+  RUN_DEPLOY,
 } from '../../world/nodes/node-advice.ts';
 import {
   hasEmptyFolders,
@@ -56,6 +47,7 @@ import { allTabletGroups, countUnhealthyTablets } from '../../world/replicas/rep
 import type { PlannerDecision } from '../../world/step.ts';
 import { awaitSecondTabletReport } from '../disks/lost-disks.ts';
 import { hasWrongData } from '../disks/wrong-data.ts';
+import { limitAdvice } from '../least-repair.ts';
 import { awaitNodes } from '../nodes/start-nodes.ts';
 import { refusalsOfRun } from '../refusals.ts';
 import { restoreBalancingRule } from '../releases/upgrade.ts';
@@ -116,7 +108,8 @@ const cannotRejoin = (node: ClusterNode, code: Problem['code'], reason: string, 
 ];
 
 function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
-  const refuse = (reason: string, advice: Advice) => cannotRejoin(node, 'E_REJOIN', reason, advice);
+  const refuse = (reason: string, advice: Advice) =>
+    cannotRejoin(node, 'E_REJOIN', reason, limitAdvice(view, advice, [placeOfNode(node)]));
 
   if (!isFrontend(node) && isComputeNode(node)) {
     return refuse('a compute node has only a cache', way`Restart it: ${command('restart', placeOfNode(node))}.`);
@@ -133,15 +126,16 @@ function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
     const reason = 'no leader answers, so its data may be the newest';
     return cannotRejoin(node, 'E_NO_LEADER', reason, adviceToStartFollowers(view, node));
   }
-  if (node.container === null) return refuse('it has no container', way`${DEPLOY}.`);
-  if (node.row === null) return refuse('it is not registered', way`${DEPLOY}.`);
+  if (node.container === null) return refuse('it has no container', way`${RUN_DEPLOY}.`);
+  if (node.row === null) return refuse('it is not registered', way`${RUN_DEPLOY}.`);
 
   const revert = revertOfChangedFolders(node);
   if (revert !== null) {
     return refuse('cluster.yaml names other data folders than it has', way`Until it works again, ${revert}.`);
   }
 
-  if (isRunningWithLostData(node)) return refuse('it still runs', way`${DEPLOY}: that stops it. Then ${RUN_AGAIN}.`);
+  if (isRunningWithLostData(node))
+    return refuse('it still runs', way`${RUN_DEPLOY}: that stops it. Then ${RUN_AGAIN}.`);
 
   const seemsBroken = !isAnswering(node) || hasWrongData(view, node);
   if (seemsBroken && !isDown(node)) {
@@ -263,7 +257,9 @@ function adviceForNeededData(view: ClusterView, node: BeNode): Advice {
   if (blacklisted !== undefined) {
     return (
       adviceForUnhealthyMember(view, [blacklisted]) ??
-      way`${blacklisted.key} is on a blacklist. ${DEPLOY}, and ${RUN_AGAIN}.`
+      limitAdvice(view, way`${blacklisted.key} is on a blacklist. ${RUN_DEPLOY}, and ${RUN_AGAIN}.`, [
+        placeOfNode(blacklisted),
+      ])
     );
   }
 

@@ -1,5 +1,5 @@
 import { APP_ENV_FILE_NAME, type CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { command, way } from '#compiler/health/way-out.ts';
+import { command, type RemedyPhrase, way } from '#compiler/health/way-out.ts';
 import { HIDDEN_VALUE } from '#compiler/rules/secret-detection.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from '../../world/by-sql/reconciler-types.ts';
 import {
@@ -24,7 +24,7 @@ import { memoize } from '../../world/memoize.ts';
 import { isContainerRunning, isServing } from '../../world/nodes/node-state.ts';
 import { hasNoNodes } from '../../world/nodes/placement.ts';
 import type { Operation } from '../../world/operation.ts';
-import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
+import { planProblem, type Refusal } from '../../world/refusal.ts';
 import { isKeyValueFile } from '../../world/settings/describe-changes.ts';
 import { adviceForOutdatedSecrets, isHeldByOutdatedKeys } from '../../world/settings/outdated-secrets.ts';
 import { type DriftGroup, groupDrift, handEditsOfNode } from '../../world/settings/setting-drift.ts';
@@ -69,8 +69,15 @@ function liveChangeProblem({
     'E_SETTING_DRIFT',
     onlyNode?.host.address ?? null,
     `${name} is ${running_value} instead of ${expected_value} on ${nodesText}, and this run cannot set it back without a restart.`,
-    way`A restart reverts it: ${command('restart')}. ${howToKeepValue}`,
+    way`A restart reverts it: ${restartOf(nodes)}. ${howToKeepValue}`,
   );
+}
+
+/** The nodes of a group are all FEs, or all BEs, of which a machine may have several. */
+function restartOf(nodes: DriftGroup['nodes']): RemedyPhrase {
+  const host = [...new Set(nodes.map(node => node.host.address))].join(',');
+  const [service, ...otherServices] = new Set(nodes.map(node => node.service.name));
+  return command('restart', { host, ...(service !== undefined && otherServices.length === 0 && { service }) });
 }
 
 function handEditProblem({ name, nodes, nodesText, running_value }: DriftGroup): Refusal {
@@ -84,7 +91,7 @@ function handEditProblem({ name, nodes, nodesText, running_value }: DriftGroup):
     'E_SETTING_DRIFT',
     onlyNode?.host.address ?? null,
     `${name} was edited by hand for ${nodesText}. Only a restart sets it back, and a deploy restarts no node for that.`,
-    way`Run ${command('restart', onlyNode && placeOfNode(onlyNode))} to undo the hand edit. To keep the edit, ${howToKeep}.`,
+    way`Run ${restartOf(nodes)} to undo the hand edit. To keep the edit, ${howToKeep}.`,
   );
 }
 

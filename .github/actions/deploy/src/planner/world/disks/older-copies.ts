@@ -25,7 +25,7 @@ export function findOlderCopy(node: ClusterNode): OlderCopy | null {
   const keep =
     service.kind === 'fe' && node.row === null
       ? anyOf(
-          way`If the newer data is gone, and the other FEs cannot elect a leader, run ${command('recover', {}, { lost: host.address, reason: 'outdated' })}.`,
+          way`If the newer data is gone, and the other FEs cannot elect a leader, run ${command('recover', {}, { lost: host.address, reason: 'outdated' })}. That gives up the changes to tables and users that no FE has any more.`,
           way`Only if no client has written since that copy, run ${accept} there instead: BEs that are ahead of their leader ignore new writes.`,
         )
       : way`If this folder is the right one, run ${accept} there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`;

@@ -40,6 +40,9 @@ import { nodeNounOf, serviceStateFolder } from './placement.ts';
 
 /** Advice about machines and nodes that are away, which refusals, timeouts and diagnoses share. */
 
+/** A deploy that repairs nodes. `limitAdvice` adds their hosts to this command. */
+export const RUN_DEPLOY = phrase`run ${command('deploy')}`;
+
 export const MOUNT_IT = byHand('mount', 'mount it');
 
 export const mountAdvice = (node: BeNode): Advice =>
@@ -78,8 +81,8 @@ export const adviceToFindMetadata = ({ frontends }: Pick<ClusterView, 'frontends
 /** The last way out. `restore` cannot use the snapshots of a cluster on object storage. */
 export const adviceToRestoreCluster = ({ desired }: Pick<ClusterView, 'desired'>): Advice =>
   desired.shared_data === undefined
-    ? way`If no FE has the metadata any more, bootstrap a new cluster, and run ${command('restore', {}, { '': 'all' })}.`
-    : way`If no FE has the metadata any more, ${byHand('restore-snapshot', 'start from the snapshot of the cluster')}: see "Lost metadata" in .github/actions/deploy/docs/object-storage.md.`;
+    ? way`If no FE has the metadata any more, bootstrap a new cluster, and run ${command('restore', {}, { '': 'all' })}. That gives up all changes since the last backup.`
+    : way`If no FE has the metadata any more, ${byHand('restore-snapshot', 'start from the snapshot of the cluster')}: see "Lost metadata" in .github/actions/deploy/docs/object-storage.md. That gives up all changes since the snapshot.`;
 
 export const replaceGoneMachine = (host: string): Advice =>
   way`If it is gone for good, ${worded({ edit: 'replace-host', host }, 'replace its address in cluster.yaml with that of a new machine')}, and ${DEPLOY}.`;
@@ -161,7 +164,7 @@ export function adviceForForeignData(node: ClusterNode): Advice {
     canRejoin(node)
       ? way`${check} If nobody needs that data, run ${stop}${rejoinCommand(node, 'foreign')}: it moves the data aside.`
       : null,
-    way`${canRejoin(node) ? 'Or' : `${check} If nobody needs that data,`} ${byHand('move-data-aside', `stop the container, move ${paths} aside by hand`, placeOfNode(node))}, and ${DEPLOY}.`,
+    way`${canRejoin(node) ? 'Or' : `${check} If nobody needs that data,`} ${byHand('move-data-aside', `stop the container, move ${paths} aside by hand`, placeOfNode(node))}, and ${RUN_DEPLOY}.`,
   );
 }
 

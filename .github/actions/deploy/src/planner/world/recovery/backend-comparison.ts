@@ -104,7 +104,7 @@ function comparisonWithoutDisks(v: ClusterView, node: BeNode): Comparison {
   if (v.leavingBackends.includes(node)) return abandonIfCalledLost(v, node, why, mountAdvice(node));
   if (node.host.disks_lost === true) return { kind: node.state.data === 'lost' ? 'abandon' : 'forget-disks' };
   const { address: host } = node.host;
-  const giveUp = way`If the data is lost, write ${yamlLine('disks_lost', true, { host })} at ${host} in cluster.yaml, and ${RUN_AGAIN}.`;
+  const giveUp = way`If the data is lost, write ${yamlLine('disks_lost', true, { host })} at ${host} in cluster.yaml, and ${RUN_AGAIN}. That gives up the tablets that no other BE has.`;
   return { kind: 'refuse', why, advice: anyOf(mountAdvice(node), giveUp) };
 }
 

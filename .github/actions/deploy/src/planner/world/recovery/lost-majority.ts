@@ -86,6 +86,9 @@ function lostMajorityText(v: ClusterView, { voters }: Quorum, gone: readonly str
 export const recoverCommand = (lost: readonly string[], more: Readonly<Record<string, string>> = {}): RemedyPhrase =>
   command('recover', {}, { ...(lost.length > 0 && { lost: lost.join(',') }), ...more, reason: 'disaster' });
 
+/** Follows each advice to begin a recovery. */
+export const RECOVERY_COST = 'That gives up the changes that only those machines have.';
+
 const absentFrontends = (v: ClusterView): string[] =>
   v.frontends.filter(({ machine }) => machine === null).map(addressOf);
 
@@ -108,7 +111,7 @@ export function lostMajorityProblem(v: ClusterView, calledLost = NOBODY): Refusa
     ways_out: returns.map(one => [...one.remedies, ...DEPLOY.remedies]),
   };
   const ifGone = hasSurvivor
-    ? way`If the loss is for good, run ${recoverCommand(machinesToCallLost(v, gone))}.`
+    ? way`If the loss is for good, run ${recoverCommand(machinesToCallLost(v, gone))}. ${RECOVERY_COST}`
     : anyOf(
         adviceToFindMetadata({ frontends: v.frontends.filter(node => !away.has(addressOf(node))) }),
         adviceToRestoreCluster(v),
@@ -153,6 +156,6 @@ export function adviceForFailedElection(v: ClusterView): Advice | null {
     adviceToFindMetadata(v),
     mayBeLost
       ? adviceToRestoreCluster(v)
-      : way`If a follower that was joining or leaving is gone for good, run ${recoverCommand(['ADDRESS'])}.`,
+      : way`If a follower that was joining or leaving is gone for good, run ${recoverCommand(['ADDRESS'])}. ${RECOVERY_COST}`,
   );
 }

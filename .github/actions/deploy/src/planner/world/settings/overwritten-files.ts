@@ -1,9 +1,10 @@
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
+import { type Advice, way } from '#compiler/health/way-out.ts';
 import type { ClusterNode } from '../cluster-view.ts';
+import { RUN_DEPLOY } from '../nodes/node-advice.ts';
 import { isDown } from '../nodes/node-state.ts';
 
-export const REPLACE_ADOPTED_CONTAINER = way`${DEPLOY}: that replaces the container, and keeps its data.`;
+export const REPLACE_ADOPTED_CONTAINER = way`${RUN_DEPLOY}: that replaces the container, and keeps its data.`;
 
 /** Names the compiled files that keep an adopted container from starting, and says what to do; null if none does. */
 export function findOverwrittenFiles(node: ClusterNode): { readonly paths: string; readonly advice: Advice } | null {
@@ -14,6 +15,6 @@ export function findOverwrittenFiles(node: ClusterNode): { readonly paths: strin
     advice:
       isDown(node) || files.some(({ is_shared }) => is_shared)
         ? REPLACE_ADOPTED_CONTAINER
-        : way`${DEPLOY} before anything restarts it: that restores its files without a restart.`,
+        : way`${RUN_DEPLOY} before anything restarts it: that restores its files without a restart.`,
   };
 }
