@@ -15,6 +15,7 @@ export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
   'short-life',
   'slow-since-yesterday',
   'there-and-back',
+  'verdict',
   'way-back',
 ]);
 
