@@ -113,3 +113,11 @@ test('a blacklisted BE beside a dead one stops the writes, and an unread blackli
     'survives',
   );
 });
+
+test('a new cluster with one BE has no outage for lack of three replicas, but one without a BE has', () => {
+  const empty = { table_replication: knownValue([]) };
+  expect(assessCluster(cluster(1, empty, 1)).assessment.verdict).toEqual([]);
+  expect(assessCluster(cluster(1, { ...empty, backends: [] }, 1)).assessment.verdict).toEqual([
+    'The cluster cannot take reads or writes: no BE has joined.',
+  ]);
+});

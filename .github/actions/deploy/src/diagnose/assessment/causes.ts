@@ -32,6 +32,9 @@ export function causesOfTrouble(facts: AssessmentFacts): string[] {
   return [
     ...leaderClauses(facts),
     ...ofNodes,
+    ...(facts.leader === 'shown' && facts.backends.length === 0
+      ? [`no ${facts.isOnObjectStorage ? 'CN' : 'BE'} has joined`]
+      : []),
     ...(names.length === 1 ? [`the health check ${names[0]} fails`] : []),
     ...(names.length > 1 ? [`the health checks ${abbreviateList(names, 3)} fail`] : []),
     ...(unexplained > 0 ? [`${plural(unexplained, 'tablet is', 'tablets are')} unhealthy`] : []),

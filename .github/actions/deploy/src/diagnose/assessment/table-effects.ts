@@ -37,8 +37,9 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   // A table that nobody has listed may have a single replica.
   const areUnlistedAtRisk = !table_replication.known && fateByCounts(facts, access, 1) !== 'works';
   if (byCounts.length === 0 && groups.length === 0 && unreadableTables.length === 0) {
-    // In a cluster without tables, one with the default number of replicas stands for them.
-    const fate = fateByCounts(facts, access, facts.defaultReplicas);
+    // In a cluster without tables, one with the default number of replicas stands for them, if the BEs can hold that.
+    const registered = facts.backends.filter(({ kind, row }) => kind === 'BE' && row !== null);
+    const fate = fateByCounts(facts, access, Math.min(facts.defaultReplicas, countMachines(registered)));
     if (fate === 'fails' && table_replication.known) return { failing: 'all', at_risk: [] };
     return { failing: [], at_risk: fate !== 'works' || areUnlistedAtRisk ? 'all' : [] };
   }
