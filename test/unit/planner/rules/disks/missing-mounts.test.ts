@@ -66,10 +66,16 @@ describe('a file that a container mounts', () => {
   });
 
   it('is unknown, and not healthy, while its mount hangs', () => {
-    const findings = healthFindingsOf(readOnlyView(desired, lacking(running, { unanswered_file: JAR })));
+    const findings = healthFindingsOf(readOnlyView(desired, lacking(running, { unanswered_files: [JAR] })));
     expect(findings).toContainEqual(
       expect.objectContaining({ level: 'unknown', message: expect.stringContaining(`${JAR} did not answer`) }),
     );
+  });
+
+  it('keeps `restart` from stopping the node while its mount hangs', () => {
+    const request = { hosts: new Set([HOST]), service: BE, intent: 'restart' } as const;
+    expect(restarted(desired, lacking(running, { unanswered_files: [JAR] }), request)).toEqual([]);
+    expect(restarted(desired, lacking(running, { unanswered_files: ['/of/the/fe'] }), request)).toEqual([HOST]);
   });
 
   it('keeps `restart` from stopping the node while it is gone', () => {

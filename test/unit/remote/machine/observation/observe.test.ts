@@ -1,4 +1,13 @@
-import { chmodSync, existsSync, mkdirSync, readFileSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -502,12 +511,15 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       expect(askedFiles()).toEqual(['a.jar']);
     });
 
-    it('gives up all files at the first mount that hangs, and calls none of them missing', async () => {
-      const { watch, askedFiles, observe } = mounting(['a.jar', 'b.jar'], new Date(0));
+    it('asks once for each file on a mount that hangs, calls it unanswered, and still sees the others', async () => {
+      const { root, watch, askedFiles, observe } = mounting(['a.jar', 'b.jar', 'gone.xml'], new Date(0));
+      rmSync(join(root, 'gone.xml'));
       watch('stat', 'exec sleep 600');
-      const { missing_files, unanswered_file } = await observe();
-      expect([missing_files, unanswered_file]).toEqual([undefined, expect.stringMatching(/a\.jar$/)]);
-      expect(askedFiles()).toEqual(['a.jar']);
+      expect(await observe()).toMatchObject({
+        unanswered_files: [join(root, 'a.jar'), join(root, 'b.jar')],
+        missing_files: [join(root, 'gone.xml')],
+      });
+      expect(askedFiles()?.sort()).toEqual(['a.jar', 'b.jar']);
     });
   });
 

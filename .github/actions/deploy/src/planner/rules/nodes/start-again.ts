@@ -1,6 +1,6 @@
-import { type Advice, anyOf, way, yamlLine } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, manualWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import { allFrontends, type BeNode, type ClusterView, type FeNode, isFrontend } from '../../world/cluster-view.ts';
-import { missingMountsOf } from '../../world/disks/missing-mounts.ts';
+import { describeHungMount, missingMountsOf } from '../../world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../../world/disks/older-copies.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../../world/health/cluster-health.ts';
 import { isClockConfirmed, timekeepersOf } from '../../world/machines/clocks.ts';
@@ -38,6 +38,10 @@ export function whyNodeCouldNotStartAgain(
 
   const [missingMount] = missingMountsOf(container === 'new' ? { ...node, container: null } : node);
   if (missingMount !== undefined && missingMount.kind !== 'scratch') return missingMount;
+
+  const hungMount = describeHungMount(node);
+  if (hungMount !== null)
+    return { message: `${hungMount}.`, advice: manualWay('Repair that mount, and run this again.', 'mount') };
 
   if (!isFrontend(node)) return findOlderCopy(node);
 

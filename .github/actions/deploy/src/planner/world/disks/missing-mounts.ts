@@ -61,6 +61,13 @@ export function missingMountsOf({ host, service, machine, container }: NodeOnMac
   return missing;
 }
 
+/** Names the files of a node that did not answer, as a clause; null if all did. A start would hang at such a file. */
+export function describeHungMount({ service, machine }: Pick<NodeOnMachine, 'service' | 'machine'>): string | null {
+  const paths =
+    machine?.unanswered_files?.filter(path => service.machine_files?.some(file => file.host === path)) ?? [];
+  return paths.length === 0 ? null : `${joinWithAnd(paths)} did not answer in time, so a mount may hang`;
+}
+
 /** The unmounted disk of a node's data or of `deploy_dir`. It hides the traces of earlier deploys too. */
 export const missingDataDiskOf = (node: NodeOnMachine): MissingMount | undefined =>
   missingMountsOf(node).find(({ kind }) => kind === 'data');

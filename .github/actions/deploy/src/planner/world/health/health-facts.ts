@@ -12,7 +12,7 @@ import {
 import { healthSettingReader } from '#compiler/health/health-checks.ts';
 import { callsItselfLeader } from '#compiler/health/recovery-checks.ts';
 import type { ClusterNode, ClusterView, FeNode, Fleet } from '../cluster-view.ts';
-import { missingMountsOf } from '../disks/missing-mounts.ts';
+import { describeHungMount, missingMountsOf } from '../disks/missing-mounts.ts';
 import { findOlderCopy } from '../disks/older-copies.ts';
 import { clockOffsetFromFrontends } from '../machines/clocks.ts';
 import { leaderRow } from '../nodes/member-rows.ts';
@@ -159,9 +159,8 @@ export function mountsOn(v: ClusterView, host: CompiledHost): MachineFacts['moun
 
   const nodes = [...v.frontends, ...v.backends].filter(node => node.host === host && isAnswering(node));
   const missing = nodes.flatMap(missingMountsOf);
-  const unansweredFile = v.machines.get(host.address)?.unanswered_file;
-  if (unansweredFile !== undefined && missing.length === 0)
-    return unknownWithReason(`${unansweredFile} did not answer, so its mount may hang`);
+  const [hungMount = null] = nodes.flatMap(node => describeHungMount(node) ?? []);
+  if (hungMount !== null && missing.length === 0) return unknownWithReason(hungMount);
 
   return knownValue({
     missing,

@@ -66,8 +66,8 @@ export interface ObservedMachine {
   readonly unmounted_scratch_folders?: readonly string[];
   /** The paths of `fe_files` and `be_files` that do not exist; absent if all do. */
   readonly missing_files?: readonly string[];
-  /** The first of those paths whose mount did not answer in time. No later one was asked. */
-  readonly unanswered_file?: string;
+  /** Those whose mount did not answer in time; absent if all did. */
+  readonly unanswered_files?: readonly string[];
   /** Absent if there are none. */
   readonly misplaced_folders?: readonly MisplacedFolder[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */

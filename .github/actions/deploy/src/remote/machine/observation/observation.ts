@@ -217,7 +217,7 @@ export function parseObservedMachine(
     ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
     ...(unmountedInUse.length > 0 && { unmounted_scratch_folders: unmountedInUse }),
     ...(found('missing-file') !== null && { missing_files: [...new Set(all('missing-file'))] }),
-    ...(found('unanswered-file') !== null && { unanswered_file: text('unanswered-file') }),
+    ...(found('unanswered-file') !== null && { unanswered_files: [...new Set(all('unanswered-file'))] }),
     ...parseMisplacedFolders(all('be'), text('elsewhere')),
     fe: parseFeData(text('fe'), Number(clock)),
     be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host, { containers: own, nowMs }))),
@@ -474,7 +474,7 @@ function isThisMachine(bootId: string): boolean {
   }
 }
 
-/** @param facts each `SERVICE PATH SECONDS`, from `report_mounted_file` */
+/** @param facts each `SERVICE PATH SECONDS`, from `report_mounted_files` */
 function withChangedFiles(container: Container, facts: readonly string[]): Container {
   const changed_files = facts.flatMap(fact => {
     const [service, path = '', seconds] = fact.split(' ');

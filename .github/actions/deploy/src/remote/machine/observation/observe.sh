@@ -475,50 +475,72 @@ report_other_conf() {
   [ ! -r "$dir/.held/$1" ] || fact text ".held/$1$line_end$(head -c 100000 "$dir/.held/$1")$line_end"
 }
 
-# ask_about_file COMMAND...: sets `text` to its output. A mount may hang, so after one timeout no file is asked any more.
+# Prints `PATH file TIME BYTES`, `PATH missing` or `PATH other`, after `PATH link TIME` for a link to a file. A folder that this
+# user cannot enter may hold the file.
+# shellcheck disable=SC2016 # for another shell
+describe_file='if [ -f "$1" ]; then
+  [ ! -L "$1" ] || stat -c "%n link %Z" "$1"
+  exec stat -Lc "%n file %Z %s" "$1"
+fi
+found=$1
+while [ ! -e "$found" ]; do found=${found%/*} found=${found:-/}; done
+if [ "$found" != "$1" ] && { [ -x "$found" ] || [ ! -d "$found" ]; }; then echo "$1 missing"; else echo "$1 other"; fi'
+
+# describe_files MOUNTS: asks for each path once, and for all at the same time, so that a mount that hangs hides no other file.
 # TERM ends a wait for NFS too, and the timeout of uutils fails to send KILL.
-ask_about_file() {
-  text=''
-  [ -z "$is_mount_hung" ] || return 1
-  text=$(timeout 2 "$@" 2>/dev/null) && return
-  case $? in 124 | 143) is_mount_hung=yes ;; esac
-  return 1
+describe_files() {
+  printf %s "$1" | awk '!seen[$2]++ { print $2 }' | {
+    while read -r path; do timeout 5 sh -c "$describe_file" sh "$path" & done
+    wait
+  } 2>/dev/null
 }
 
-# has_recorded_content PATH BYTES SUMS: reads each file once, and at most `bytes_to_hash` of all files together
-has_recorded_content() {
-  case $mounted_sums in
-    *"  $1$line_end"*) ;;
-    *)
-      [ "$2" -le "$bytes_to_hash" ] || return 1
-      bytes_to_hash=$((bytes_to_hash - $2))
-      ask_about_file sha256sum "$1" || return 1
-      mounted_sums=$mounted_sums$text$line_end
-      ;;
+# judge_mounted_file SERVICE PATH DESCRIPTIONS: adds a file that is newer than the last start by a run to `newer_files`, and
+# to `files_to_hash` while that stays within `bytes_to_hash`
+judge_mounted_file() {
+  description=${3##*"$line_end$2 "} description=${description%%"$line_end"*}
+  case $description in
+    'file '*) description=${description#file } written_at=${description% *} bytes=${description#* } ;;
+    missing) fact missing-file "$2"; return ;;
+    other) return ;;
+    *) fact unanswered-file "$2"; return ;;
   esac
-  sum=${mounted_sums%%"  $1$line_end"*}
-  grep -qxF "${sum##*"$line_end"}  $1" "$3"
-}
-
-# report_mounted_file SERVICE PATH: reports that it is missing, or else its time unless it is as at the last start by a run
-report_mounted_file() {
-  if ! ask_about_file stat -Lc '%Z %s' "$2"; then
-    [ -z "$is_mount_hung" ] || { fact unanswered-file "$2"; return; }
-    find_existing "$2"
-    # A folder that this user cannot enter may hold the file.
-    if [ "$existing_path" != "$2" ] && { [ -x "$existing_path" ] || [ ! -d "$existing_path" ]; }; then fact missing-file "$2"; fi
-    return
-  fi
-  [ -f "$2" ] || return 0
 
   # A link that points to another file is a change too.
-  written_at=${text% *} bytes=${text#* } linked_at=$(stat -c %Z "$2")
-  [ "$written_at" -ge "$linked_at" ] || written_at=$linked_at
+  linked_at=${3##*"$line_end$2 link "} linked_at=${linked_at%%"$line_end"*}
+  [ "$written_at" -ge "${linked_at:-0}" ] || written_at=$linked_at
+
   sums=$dir/state/${1#starrocks-}/mounted.sha256
-  if [ -r "$sums" ]; then
-    if [ "$written_at" -lt "$(stat -c %Y "$sums")" ] || has_recorded_content "$2" "$bytes" "$sums"; then return; fi
+  if [ -r "$sums" ] && [ "$written_at" -lt "$(stat -c %Y "$sums")" ]; then return; fi
+  newer_files="$newer_files $1 $2 $written_at"
+
+  case "$files_to_hash " in *" $2 "*) return ;; esac
+  if [ -r "$sums" ] && [ "$bytes" -le "$bytes_to_hash" ]; then
+    files_to_hash="$files_to_hash $2" bytes_to_hash=$((bytes_to_hash - bytes))
   fi
-  fact written-file "$1 $2 $written_at"
+}
+
+# has_recorded_content SERVICE PATH CHECKSUMS
+has_recorded_content() {
+  case $3 in *"  $2$line_end"*) sum=${3%%"  $2$line_end"*} ;; *) return 1 ;; esac
+  grep -qsxF "${sum##*"$line_end"}  $2" "$dir/state/${1#starrocks-}/mounted.sha256"
+}
+
+# report_mounted_files MOUNTS: MOUNTS has lines `SERVICE PATH`. Takes at most 8 s, whatever the files' number and size.
+# shellcheck disable=SC2086 # services and paths are words
+report_mounted_files() {
+  [ -n "$1" ] || return 0
+  descriptions=$line_end$(describe_files "$1")
+  newer_files='' files_to_hash='' bytes_to_hash=67108864 checksums=''
+
+  set -f
+  set -- $1
+  while [ $# -gt 0 ]; do judge_mounted_file "$1" "$2" "$descriptions"; shift 2; done
+
+  [ -z "$files_to_hash" ] || checksums=$(timeout 3 sha256sum $files_to_hash 2>/dev/null)$line_end
+  set -- $newer_files
+  while [ $# -gt 0 ]; do has_recorded_content "$1" "$2" "$checksums" || fact written-file "$1 $2 $3"; shift 3; done
+  set +f
 }
 
 # report_vacant_storage MOUNTS DECLARED: a BE may leave a folder behind that nobody declares any more, if that is empty
@@ -739,11 +761,9 @@ docker_seconds=8
 while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
 
 # Steps leave these for later steps.
-has_docker='' inspected='' file_hashes='' ports=' ' images='' declared_storage=$line_end
+has_docker='' inspected='' file_hashes='' ports=' ' images='' mounted_files='' declared_storage=$line_end
 # Lines `SERVICE NAME FOLDER` of what the containers mount, and lines `FILE FOLDER` of what a member lacks.
 data_mounts='' missing_data=''
-# The checksums of mounted files so far, and what may still be read for more.
-mounted_sums='' bytes_to_hash=67108864 is_mount_hung=''
 # locate_data sorts the folders of nodes whose data is on the move into these.
 copy_notes='' occupied_folders='' moved_by_hand='' former_folders=''
 
@@ -756,13 +776,14 @@ while [ $# -gt 0 ]; do
     fe) report_fe "$2" "$3" "$4"; shift 4 ;;
     be) shift; report_be "$@"; shift $((4 + $4)) ;;
     conf) report_other_conf "$2" "$3" "$file_hashes"; shift 3 ;;
-    mounted) report_mounted_file "$2" "$3"; shift 3 ;;
+    mounted) mounted_files="$mounted_files$2 $3$line_end"; shift 3 ;;
     port) ports="$ports$2 "; shift 2 ;;
     image) images="$images $2"; shift 2 ;;
     disk) shift; break ;;
     *) exit 64 ;;
   esac
 done
+report_mounted_files "$mounted_files"
 report_vacant_storage "$data_mounts" "$declared_storage"
 report_data_moves
 report_images "$images"
