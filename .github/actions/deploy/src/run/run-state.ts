@@ -1,4 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { RemedyPlace } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
 import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
@@ -87,6 +88,8 @@ export interface RunState {
 export interface RunSecrets {
   readonly ofBucket: SecretChanges;
   readonly ofNodes: SecretChanges;
+  /** The machines and the service to which the run is limited. Advice keeps that limit. */
+  readonly scope: RemedyPlace;
 }
 
 export const newRunState = (): RunState => ({

@@ -3,6 +3,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import type { RemedyPlace } from '#compiler/health/way-out.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
 import type { PlannerIntent, Verb } from '../base/verbs.ts';
 import type { Plan } from '../planner/plan/plan.ts';
@@ -37,7 +38,9 @@ export async function compareSecrets(
       operation.kind === 'activate' || operation.kind === 'restart' ? nodeKey(operation.host, operation.service) : [],
     );
   const ofBucket = compareBucketKeys(options, world);
+  const { hosts, service } = options.request;
   return {
+    scope: { ...(hosts !== null && { host: [...hosts].join(',') }), ...(service !== null && { service }) },
     ofNodes: machines.nodeSecrets.changesAtStartOf(new Set(startingNodes)),
     ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [], fresh: [] },
   };
@@ -74,25 +77,27 @@ export const secretClauses = ({ ofBucket, ofNodes }: RunSecrets): string[] => [
   ...(ofNodes.changed.length === 0 ? [] : [`changes the secret in ${joinWithAnd(ofNodes.changed)}`]),
 ];
 
-function outdatedProblem({ outdated }: SecretChanges, verb: 'deploy' | 'restart'): Refusal[] {
+function outdatedProblem({ outdated }: SecretChanges, verb: 'deploy' | 'restart', scope: RemedyPlace): Refusal[] {
   if (outdated.length === 0) return [];
-  return [planProblem('E_SECRET_OUTDATED', null, describeOutdatedSecrets(outdated), adviceForOutdatedSecrets(verb))];
+  return [
+    planProblem('E_SECRET_OUTDATED', null, describeOutdatedSecrets(outdated), adviceForOutdatedSecrets(verb, scope)),
+  ];
 }
 
 /** Returns what a run leaves undone because it keeps the cluster's newer secrets. Only a deploy sets bucket keys. */
-export const withheldSecrets = ({ ofBucket, ofNodes }: RunSecrets, intent: PlannerIntent): Refusal[] => [
-  ...(intent === 'converge' ? outdatedProblem(ofBucket, 'deploy') : []),
-  ...outdatedProblem(ofNodes, 'restart'),
+export const withheldSecrets = ({ ofBucket, ofNodes, scope }: RunSecrets, intent: PlannerIntent): Refusal[] => [
+  ...(intent === 'converge' ? outdatedProblem(ofBucket, 'deploy', scope) : []),
+  ...outdatedProblem(ofNodes, 'restart', scope),
 ];
 
 /** Refuses a run that has both new and replaced values. Only a person knows whether they belong together. */
-export function checkSecretsAreOneSet({ ofBucket, ofNodes }: RunSecrets, verb: Verb): Refusal | null {
+export function checkSecretsAreOneSet({ ofBucket, ofNodes, scope }: RunSecrets, verb: Verb): Refusal | null {
   const outdated = [...new Set([...ofBucket.outdated, ...ofNodes.outdated])];
   const fresh = [...new Set([...ofBucket.fresh, ...ofNodes.fresh])];
   if (outdated.length === 0 || fresh.length === 0) return null;
 
   const message = `This run has a new secret in ${joinWithAnd(fresh)}, and a replaced one in ${joinWithAnd(outdated)}. They may not work together.`;
-  const advice = adviceForOutdatedSecrets(verb === 'deploy' || verb === 'start' ? verb : 'restart');
+  const advice = adviceForOutdatedSecrets(verb === 'deploy' || verb === 'start' ? verb : 'restart', scope);
   return planProblem('E_SECRET_OUTDATED', null, message, advice);
 }
 

@@ -45,10 +45,14 @@ it('a new node gets the newer value, and still knows the replaced one when the o
   expect([start([C], 'first').outdated, values()]).toEqual([['LDAP'], ['second']]);
 });
 
-it('a value with which a new node joins replaces that of the others', () => {
-  start([C], 'third');
+it('a value with which a new node joins replaces that of the others, and the plan names that', () => {
+  expect(start([C], 'third').changed).toEqual(['LDAP']);
   expect([start([C], 'second').outdated, values()]).toEqual([['LDAP'], ['second', 'second', 'third']]);
   expect([start([A, B, C], 'third').outdated, values()]).toEqual([[], ['third', 'third', 'third']]);
+});
+
+it('a node that joins with the value of the others changes no secret', () => {
+  expect(start([C], 'second')).toEqual(NOTHING);
 });
 
 describe('a user and its password', () => {
@@ -63,7 +67,10 @@ describe('a user and its password', () => {
     const secrets = new NodeSecrets(hosts, { USER, PASSWORD }, policy);
     secrets.addFiles(files);
     for (const node of nodes) files.set(node, secrets.fileFor(node));
-    return checkSecretsAreOneSet({ ofNodes: secrets.changesAtStartOf(new Set(nodes)), ofBucket: NOTHING }, 'restart');
+    return checkSecretsAreOneSet(
+      { ofNodes: secrets.changesAtStartOf(new Set(nodes)), ofBucket: NOTHING, scope: {} },
+      'restart',
+    );
   }
 
   beforeEach(() => {

@@ -1,7 +1,7 @@
 /** A secret is outdated if an earlier run has replaced the value that this run finds in its environment. */
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, byHand, command, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, byHand, command, type RemedyPlace, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import type { StorageVolume } from '../nodes/status-rows.ts';
 
 export const bucketKeyVariables = ({ shared_data }: ClusterJson): string[] => [
@@ -18,8 +18,11 @@ export const describeOutdatedSecrets = (variables: readonly string[]): string =>
     : `${joinWithAnd(variables)} are outdated: they hold replaced secrets, so the cluster keeps its newer ones.`;
 
 /** @param verb the command that gives the cluster this kind of secret */
-export const adviceForOutdatedSecrets = (verb: 'deploy' | 'restart' | 'start' | 'backup'): Advice =>
+export const adviceForOutdatedSecrets = (
+  verb: 'deploy' | 'restart' | 'start' | 'backup',
+  scope: RemedyPlace = {},
+): Advice =>
   anyOf(
     way`${byHand('other', 'Update your shell or the GitHub secret')} before you ${RUN_AGAIN}.`,
-    way`To go back on purpose, run ${command(verb, {}, { 'revert-secrets': '' })}.`,
+    way`To go back on purpose, run ${command(verb, scope, { 'revert-secrets': '' })}.`,
   );

@@ -122,10 +122,11 @@ export class NodeSecrets {
     const starting = this.#declared.filter(({ node }) => nodes.has(node));
     const variablesOf = (isMeant: (secret: DeclaredSecret) => boolean): string[] =>
       [...new Set(starting.filter(isMeant).map(({ variable }) => variable))].sort();
-    const hasValue = (secret: DeclaredSecret): boolean => this.#storedValue(secret) !== undefined;
+    const hasValue = (secret: DeclaredSecret): boolean =>
+      this.#ofSameVariable(secret).some(other => this.#storedValue(other) !== undefined);
 
     return {
-      changed: variablesOf(secret => hasValue(secret) && this.#storedValue(secret) !== this.#chosenValue(secret)),
+      changed: variablesOf(secret => secret.variable in this.#given && this.#replacesValue(secret)),
       outdated: variablesOf(secret => this.#isOutdated(secret)),
       fresh: variablesOf(secret => this.#isFresh(secret)),
       unknown: variablesOf(secret => hasValue(secret) && this.#given[secret.variable] === undefined),
@@ -163,6 +164,13 @@ export class NodeSecrets {
     if (given === undefined || given === this.#storedValue(secret) || this.#policy === 'revert') return false;
 
     return this.#holderOfNewerValue(secret, given) !== undefined;
+  }
+
+  /** A new node replaces the value of the others if none of them has its value yet. */
+  #replacesValue(secret: DeclaredSecret): boolean {
+    const predecessors = this.#storedValue(secret) === undefined ? this.#ofSameVariable(secret) : [secret];
+    const values = predecessors.flatMap(other => this.#storedValue(other) ?? []);
+    return values.length > 0 && !values.includes(this.#chosenValue(secret));
   }
 
   #isFresh(secret: DeclaredSecret): boolean {
