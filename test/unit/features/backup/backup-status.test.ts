@@ -53,3 +53,15 @@ it('without the bucket keys, status says that the backup age is unknown, and the
     findings: [{ kind: 'no-new-backup', found: expect.stringContaining('This run does not have the keys') }],
   });
 });
+
+it('the drift check does not blame the cluster if only this computer cannot ask the bucket', async () => {
+  const options = { ...optionsOf(new AbortController().signal, false, nobody), mode: 'drift' as const };
+  const machines = new ClusterMachines(options);
+  const forward = () => Promise.reject(Object.assign(new Error('self-signed'), { code: 'SELF_SIGNED_CERT_IN_CHAIN' }));
+  const connections = { addresses: ['10.0.0.1'], ask: () => ({ address: '10.0.0.1', clock_skew_ms: 0, forward }) };
+
+  expect(await checkBackupStatus(options, Object.assign(machines, { connections }))).toMatchObject({
+    advice: [expect.stringContaining('This computer cannot ask the object storage')],
+    findings: [],
+  });
+});

@@ -11,6 +11,7 @@ import {
   unreadableBucketDeviation,
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
+import { RunnerLimitError } from '../../remote/starrocks/object-storage/runner-limits.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
 import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
@@ -78,8 +79,8 @@ export async function checkBackupStatus(
     const { message, hint } = error.problem;
     const backups = { known: false, reason: message } as const;
     // An unreadable bucket is a finding in an unattended drift check, where silence would look like health. Otherwise
-    // it is only advice, because a person at a terminal may lack the bucket's keys.
-    return VERB_DESCRIPTIONS[mode].watchesDrift
+    // it is only advice, because a person at a terminal may lack the bucket's keys. A limit of this computer is never one.
+    return VERB_DESCRIPTIONS[mode].watchesDrift && !(error instanceof RunnerLimitError)
       ? { backups, advice: [], findings: [unreadableBucketDeviation(backup, message, hint)] }
       : { backups, advice: [describeBackupAge(backups)], findings: [] };
   }

@@ -18,6 +18,7 @@ import {
   type StorageService,
   withStorageService,
 } from '../../../remote/starrocks/object-storage/object-storage.ts';
+import { limitOfRefusal, runnerLimitError } from '../../../remote/starrocks/object-storage/runner-limits.ts';
 import {
   isTransientResponse,
   storageErrorCode,
@@ -232,6 +233,9 @@ export class BucketClient {
       }
       firstRefusal ??= answer;
     }
+
+    const limit = firstRefusal && limitOfRefusal(firstRefusal, service.machine);
+    if (limit !== null) throw runnerLimitError(service.endpoint.origin, limit);
     return firstRefusal;
   }
 }
