@@ -417,6 +417,21 @@ describe('a value that the compiler would change', () => {
     expect([host.fe_java_options, host.be_java_options]).toEqual([`-Xss4m ${ARROW}`, LANG]);
   });
 
+  test('is kept with its argument, or named, if it is a JVM option of several words', () => {
+    const { host, notes } = importWith(
+      `JAVA_OPTS="-Xmx8g -XX:OnError='kill -9 %p' --module-path /opt/mods -cp /a.jar -Xlog:gc*=debug:stdout"\n`,
+      '',
+    );
+    expect(host.fe_java_options).toBe('--module-path=/opt/mods');
+    expect(notes).toContain('were left out, because they hold a space: -XX:OnError -cp');
+    expect(notes).toContain('had -Xlog:gc*=debug:stdout');
+  });
+
+  test("stays below StarRocks' home if it is a path there", () => {
+    const { host } = importWith('', 'user_function_dir = ${STARROCKS_HOME}/lib/udf2\n');
+    expect(host.be_conf).toEqual({ user_function_dir: '${STARROCKS_HOME}/lib/udf2' });
+  });
+
   test('is named, without its value, if cluster.yaml has no line for it', () => {
     const { notes } = importWith(
       'LOG_DIR = ${STARROCKS_HOME}/log\naudit_log_dir = /audit\naudit_log_modules =\nhttp_port = 8030\n',

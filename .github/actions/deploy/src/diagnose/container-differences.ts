@@ -137,12 +137,18 @@ function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): stri
   return [`${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``];
 }
 
-/** Returns the JVM options of a conf file, each as one word. */
-export const jvmOptionsInConf = (conf: ReadonlyMap<string, string>): string[] =>
-  javaOptionsOf(conf)
-    .replaceAll(/(--add-\w+)\s+/g, '$1=')
-    .split(/[\s"']+/)
-    .filter(option => /^--?[a-z]/i.test(option));
+/** Returns the JVM options of a conf file, each with its argument. An option keeps the spaces that it cannot do without. */
+export function jvmOptionsInConf(conf: ReadonlyMap<string, string>): string[] {
+  const text = javaOptionsOf(conf).replace(/^\s*(["'])(.*)\1\s*$/s, '$2');
+  const words = text.match(/(?:'[^']*'|[^\s"])+/g) ?? [];
+
+  const options: string[] = [];
+  for (const word of words) {
+    const isArgument = !/^[-$]/.test(word) && options.length > 0;
+    options.push(isArgument ? `${options.pop()} ${word}` : word);
+  }
+  return options.filter(option => /^--?[a-z]/i.test(option)).map(option => option.replace(/^(--[\w-]+) /, '$1='));
+}
 
 /** Reports a different heap size: the next restart would use the compiled size, which may not fit on the machine. */
 const heapDifference = (wanted: number, found: number): string[] =>

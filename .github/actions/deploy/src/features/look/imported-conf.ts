@@ -62,8 +62,15 @@ export function importConf(
       `the compiled ${kind}.conf changes ${replaced.join(', ')}. To keep a value, write it under \`${kind}_conf\``,
     );
 
-  return kept.length === 0 ? null : Object.fromEntries(kept.map(([name, value]) => [name, typedValue(value)]));
+  const entries = kept.map(([name, value]) => [name, typedValue(inNewHome(value, found))]);
+  return entries.length === 0 ? null : Object.fromEntries(entries);
 }
+
+/** A path in the folder of the old installation is at the same place in the container's. */
+const inNewHome = (value: string, { starRocksHome }: FoundSettings): string =>
+  starRocksHome !== undefined && value.startsWith(`${starRocksHome}/`)
+    ? `\${STARROCKS_HOME}${value.slice(starRocksHome.length)}`
+    : value;
 
 /** Returns `name old → new` for each value that the compiler chooses otherwise, and that cluster.yaml may set. */
 const replacedValues = ({ kind, settings }: FoundSettings, release: string, kept: SettingValues): string[] =>
@@ -112,6 +119,8 @@ export interface ImportedJvmOptions {
 
 /** These options name log files at the old place. The compiler puts them beside the other logs. */
 const WRITES_JVM_LOG = /^-(Xlog:?gc|XX:ErrorFile=)/;
+/** A GC log with other contents than the compiled one, or outside a file. */
+const IS_OWN_GC_LOG = /^-Xlog:gc(?!\*?:(?!std))/;
 
 /**
  * Returns a running node's heap size, and those of its JVM options that the compiler does not write itself.
@@ -125,10 +134,14 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
 
   const ours = jvmOptionsInConf(compiledConf(kind === 'fe' ? 'fe' : 'be', release, { STARROCKS_HOME: starRocksHome }));
   const own = jvmOptionsInConf(found).filter(option => !ours.includes(option) && !WRITES_JVM_LOG.test(option));
+  const gcLogs = jvmOptionsInConf(found).filter(option => IS_OWN_GC_LOG.test(option));
   const collectors = own.filter(option => kind === 'fe' && /^-XX:\+Use\w+GC$/.test(option));
   const further = own.filter(option => !collectors.includes(option) && !(kind === 'fe' && option.startsWith('-Xmx')));
 
-  const open = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
+  const plain = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
+  // StarRocks' start scripts split the options at each space.
+  const spacedNames = plain.filter(option => /\s/.test(option)).map(option => option.replace(/[=\s].*/s, ''));
+  const open = plain.filter(option => !/\s/.test(option)).map(option => option.replaceAll("'", ''));
   const java = javaVersionOf(release);
   const wrong = new Map(
     jvmOptionProblems(open, java)
@@ -141,8 +154,10 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
     heapMib: heapMib(found),
     options: options.join(' '),
     omissionNotes: [
-      ...(open.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
+      ...(plain.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
+      ...(spacedNames.length > 0 ? [`were left out, because they hold a space: ${spacedNames.join(' ')}`] : []),
       ...collectors.map(option => `had ${option}, and the compiler chooses G1`),
+      ...gcLogs.map(option => `had ${option}, and the compiler chooses its own GC log`),
       ...unsupportedOptionNotes([...wrong.values()], java),
     ],
   };
