@@ -122,7 +122,7 @@ describe('an upgrade', () => {
       ['switch tablet balancing off'],
       ['upgrade starrocks-fe on 10.0.0.1'],
       ['restore tablet balancing'],
-      noted,
+      noted.map(title => title.replace('save the', 'delete the saved')),
     ]);
   });
 
@@ -420,7 +420,7 @@ describe('a downgrade', () => {
     ]);
     expect(titles.slice(-4)).toEqual([
       'restore tablet balancing',
-      ...[1, 2, 3].map(at => `save the tablet balancing settings on 10.0.0.${at}`),
+      ...[1, 2, 3].map(at => `delete the saved tablet balancing settings on 10.0.0.${at}`),
     ]);
   });
 });
