@@ -1,7 +1,7 @@
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { sqlName } from '../../base/sql-name.ts';
-import { auditRecord } from '../../report/audit-record.ts';
+import { auditRecord, recordOfBegunTask } from '../../report/audit-record.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import { awaitRecord } from '../../run/audit-records.ts';
@@ -115,6 +115,13 @@ export class BackupOrRestoreRun {
     }
   }
 
+  /** A run that is killed keeps this record. */
+  async #recordBegin(): Promise<void> {
+    const { desired, mode, provenance } = this.options;
+    const run = { cluster: desired.cluster.cluster, mode, started: this.startedAt.toISOString() };
+    await this.access.keepRecord(recordOfBegunTask(run, this.#steps.all[0]?.title ?? mode, provenance));
+  }
+
   /** Leaves a record on the machines if the run has begun to change something. */
   async #keepAuditRecord(report: RunReport): Promise<RunReport> {
     if (!this.#steps.hasBegun && report.outcome !== 'changed') return report;
@@ -148,6 +155,7 @@ export class BackupOrRestoreRun {
    * @returns whether it has ended without an error
    */
   async step(items: readonly Pick<ItemResult, 'item' | 'name'>[], work: () => Promise<string>): Promise<boolean> {
+    if (!this.#steps.hasBegun) await this.#recordBegin();
     try {
       await this.#steps.next(work);
       return true;
