@@ -938,7 +938,7 @@ diagnoses:
       do: "Drop the wrongly registered node, and deploy."
     D_NOT_DEPLOYED:
       means: "The node has no container."
-      do: "Deploy."
+      do: "Deploy with the `--hosts` that `diagnose` names."
     D_NOT_LISTENING:
       means: "The container runs, but its process does not listen."
       do: "Wait a minute, then read `starrocks-ha logs`."
@@ -1012,8 +1012,8 @@ diagnoses:
       means: "The node has just started."
       do: "Look again in a minute."
     D_STOPPED:
-      means: "Somebody has stopped the node."
-      do: "Run `starrocks-ha start`, or deploy."
+      means: "A person or an unfinished run has stopped the node."
+      do: "Run `starrocks-ha start` for that host, or finish the run."
     D_STOPPING:
       means: "The node is shutting down."
       do: "Look again in a minute."
