@@ -50,10 +50,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'an answer from each FE',
     failsWhen: 'when an FE that is not in maintenance has not answered for 2 minutes',
     whyItMatters: 'The cluster stops when half of its followers are down.',
-    advice: anyOf(
-      way`Run ${command('diagnose')} for the cause.`,
-      way`${command('deploy')} starts an FE that is stopped.`,
-    ),
+    advice: way`Run ${command('diagnose')}: it names the cause, and the command that repairs only this FE.`,
     alert: ({ metricSelector }) => ({
       name: 'StarRocksFeDown',
       severity: 'critical',
@@ -70,10 +67,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     failsWhen: 'when a BE or compute node that is not in maintenance has not answered for 5 minutes',
     whyItMatters:
       "A BE's tablets lack a replica then. Without a compute node, the others get its work, and must fill their caches.",
-    advice: anyOf(
-      way`Run ${command('diagnose')} for the cause.`,
-      way`${command('deploy')} starts a node that is stopped.`,
-    ),
+    advice: way`Run ${command('diagnose')}: it names the cause, and the command that repairs only this node.`,
     alert: ({ metricSelector }) => ({
       name: 'StarRocksBeDown',
       severity: 'critical',

@@ -45,8 +45,8 @@ const describeDisk = (address: string, disk: FolderDisk): string =>
   `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatGigabytes(disk.free_bytes)} free.`;
 
 const MAKE_ROOM = anyOf(
-  manualWay('Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin.', 'free-space'),
-  way`Or add a disk to ${yamlKey('be.storage')}, or a machine, and ${DEPLOY}.`,
+  way`Add a disk to ${yamlKey('be.storage')}, or a machine, and ${DEPLOY}.`,
+  manualWay('Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good.', 'free-space'),
 );
 
 /** Selects a metric of the disks that hold tablets. The advice for these would be wrong for a cache. */

@@ -79,7 +79,7 @@ const judgeTablets =
 
 const START_BACKENDS = worded({ run: 'start' }, 'start the BEs that are down');
 
-export const RESTORE_TABLES = phrase`restore each of these tables from a backup: ${command('restore', {}, { '': 'DATABASE.TABLE' })}`;
+export const RESTORE_TABLES = phrase`restore each of these tables from a backup, which gives up all later rows: ${command('restore', {}, { '': 'DATABASE.TABLE' })}`;
 
 const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',

@@ -61,7 +61,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container)."
-          description: "Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin. Or add a disk to `be.storage`, or a machine, and deploy."
+          description: "Add a disk to `be.storage`, or a machine, and deploy. Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good."
 
       # These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).
       - alert: StarRocksDiskFull
@@ -72,7 +72,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container)."
-          description: "Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin. Or add a disk to `be.storage`, or a machine, and deploy."
+          description: "Add a disk to `be.storage`, or a machine, and deploy. Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good."
 
       # A BE reports the state of its disks for the first time a minute after its start.
       - alert: StarRocksDiskBroken
@@ -147,7 +147,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The FE on {{ $labels.host }} has not answered for 2 minutes."
-          description: "Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts an FE that is stopped."
+          description: "Run `npm run repair -- diagnose`: it names the cause, and the command that repairs only this FE."
 
       # A BE with many tablets needs minutes to start.
       - alert: StarRocksBeDown
@@ -157,7 +157,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has not answered for 5 minutes."
-          description: "Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts a node that is stopped."
+          description: "Run `npm run repair -- diagnose`: it names the cause, and the command that repairs only this node."
 
       - alert: StarRocksBeWithoutHeartbeat
         expr: |-

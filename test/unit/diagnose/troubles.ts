@@ -194,7 +194,6 @@ export const TROUBLES: readonly Trouble[] = [
     what: 'one more disk',
     node: BE,
     sickness: { container: CRASHING, machine: withFullDisk(STORAGE) },
-    way: 1,
     chooses: { be: { storage: [{ path: STORAGE }, { path: '/data1/be' }] } },
     effect: onMachine(withNewDisk('/data1/be')),
     steps: ['start'],

@@ -1,7 +1,7 @@
 import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
 import type { AuxiliaryService, ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { anyOf, command, way } from '#compiler/health/way-out.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import {
@@ -16,6 +16,7 @@ import { containerStatePhrase } from '../world/machines/observed-machine.ts';
 import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/machines/virtual-ip.ts';
 import { memoize } from '../world/memoize.ts';
 import { type BackendBlacklistEntry, blacklistEntriesForBackend } from '../world/nodes/blacklists.ts';
+import { MOUNT_IT, RUN_DEPLOY } from '../world/nodes/node-advice.ts';
 import { emptiedStorageFolders, isRunningWithLostData } from '../world/nodes/node-state.ts';
 import {
   isProxy,
@@ -76,7 +77,11 @@ export const lostDataDeviations = (desired: ClusterJson, world: World): Deviatio
       node: node.key,
       expected: 'its data',
       found: `${emptiedStorageFolders(node).join(' and ')} empty, while the BE runs`,
-      hint: 'Queries that read there may fail. If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.',
+      ...anyOf(
+        'Queries that read there may fail.',
+        way`If a disk is not mounted, ${MOUNT_IT}.`,
+        way`Otherwise ${RUN_DEPLOY} now: that stops the BE first.`,
+      ),
     }));
 
 const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
@@ -160,13 +165,20 @@ function silentTools(desired: ClusterJson, after: World): Deviation[] {
     const found = troubleOf(tool, after);
     if (found === null) return [];
     const { host, service, key } = tool;
-    const logs = spellCommand('logs --hosts', host.address, '--service', service.name);
-    const hint = `Deploy: it starts what does not run. If that does not help, read the log: \`${logs}\`.`;
+    const logs = command('logs', { host: host.address, service: service.name });
+    const advice = way`${RUN_DEPLOY}: it starts what does not run. If that does not help, read the log: ${logs}.`;
     // A change that is not deployed yet is no reason for an alarm.
     const severity = found === OUTDATED ? 'warning' : 'error';
     const isNew = found === NO_CONTAINER && findReachedMachine(after.hosts, host.address)?.last_deploy === null;
     return [
-      { kind: isNew ? 'missing' : 'silent', severity, node: key, expected: `an answer at ${urlOf(tool)}`, found, hint },
+      {
+        kind: isNew ? 'missing' : 'silent',
+        severity,
+        node: key,
+        expected: `an answer at ${urlOf(tool)}`,
+        found,
+        ...advice,
+      },
     ];
   });
 }

@@ -1,6 +1,6 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { anyOf } from '#compiler/health/way-out.ts';
+import { anyOf, byHand, command, way } from '#compiler/health/way-out.ts';
 import {
   type ClusterView,
   frontendRoleDiffers,
@@ -11,7 +11,7 @@ import {
 } from '../world/cluster-view.ts';
 import { isKeptFromStarting, missingDataDiskOf } from '../world/disks/missing-mounts.ts';
 import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/nodes/member-rows.ts';
-import { adviceForAbsentMachine } from '../world/nodes/node-advice.ts';
+import { adviceForAbsentMachine, RUN_DEPLOY } from '../world/nodes/node-advice.ts';
 import { isDown } from '../world/nodes/node-state.ts';
 import {
   declaredAndReportedPorts,
@@ -77,7 +77,7 @@ export function verifyCluster(
       ...healthDeviations(readOnlyView(own, after)),
       ...down.filter(
         ({ node, hint }) =>
-          hint === START_HINT || hint === RESUME_REBOOT_HINT || errorAnswerOf(after, node ?? '') !== null,
+          hint === START_ADVICE.hint || hint === RESUME_REBOOT_HINT || errorAnswerOf(after, node ?? '') !== null,
       ),
       ...proxyAndMonitoringDeviations(own, after),
     ];
@@ -152,7 +152,7 @@ function withoutLeader(v: ClusterView, reason: string, elsewhere: boolean): Devi
   return elsewhere ? [] : [finding('unknown', null, "the leader's rows", 'no FE was deployed yet', hint)];
 }
 
-const START_HINT = `Run ${quoteCommand('start')}, or deploy. To keep it down, set \`maintenance: true\` at its host in cluster.yaml.`;
+const START_ADVICE = way`Run ${command('start')}. To keep it down, set \`maintenance: true\` at its host in cluster.yaml.`;
 
 const RESUME_REBOOT_HINT = `A deploy starts it. ${quoteCommand('reboot')} does too, and continues with the remaining machines.`;
 
@@ -169,7 +169,7 @@ const stoppedOnPurpose =
     if (node !== undefined && isKeptFromStarting(node)) return { ...one, found: `${one.found}: it cannot start` };
     const machine = hosts[one.node.split('/')[0] ?? ''];
     const { reboot_phase = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
-    if (reboot_phase === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, hint: START_HINT };
+    if (reboot_phase === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, ...START_ADVICE };
     const ended = lock === null ? ', and ended too early' : '';
     return { ...one, found: `${one.found}: a run stopped it to reboot the machine${ended}`, hint: RESUME_REBOOT_HINT };
   };
@@ -268,8 +268,8 @@ function otherImages(host: CompiledHost, after: World): Deviation[] {
   return nodeServicesOf(host).flatMap(({ name, digest, image }) => {
     const container = machine.value.containers.find(one => one.service === name && one.digest === digest);
     if (container === undefined || container.image === image) return [];
-    const hint = `Stop and remove that container on ${address} (its data stays), then deploy: the deploy creates it again.`;
-    return [finding('wrong-image', nodeKey(address, name), image, container.image, hint)];
+    const advice = way`${byHand('remove-container', `stop and remove that container on ${address}`)} (its data stays), then ${RUN_DEPLOY}: that creates it again.`;
+    return [{ ...finding('wrong-image', nodeKey(address, name), image, container.image, ''), ...advice }];
   });
 }
 
@@ -298,8 +298,10 @@ function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: Clust
   const row = rows.frontends.find(candidate => candidate.host === host.address);
   if (row === undefined) {
     if (mayHaveUndeclaredRow(v, node)) return [];
-    const hint = 'Deploy again: it registers the FE and starts it with the others as helpers.';
-    return [finding('missing', node, 'a row in SHOW FRONTENDS', 'none', hint)].map(unlessInMaintenance(host));
+    const advice = way`${RUN_DEPLOY}: it registers the FE and starts it with the others as helpers.`;
+    return [{ ...finding('missing', node, 'a row in SHOW FRONTENDS', 'none', ''), ...advice }].map(
+      unlessInMaintenance(host),
+    );
   }
   const found = [
     ...wrongRole(node, fe, row),
@@ -332,11 +334,11 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
   const row = rows.backends.find(candidate => isBackendAt(candidate, nodeHostAndPort(place)));
   if (row === undefined) {
     if (mayHaveUndeclaredRow(v, node)) return [];
-    const hint = 'Deploy again: it registers the node, which never registers itself over storage that it already has.';
+    const advice = way`${RUN_DEPLOY}: it registers the node, which never registers itself over storage that it already has.`;
     const statement = isComputeService(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
-    return [finding('missing', node, `a row ${declaredEndpoint(place)} in ${statement}`, 'none', hint)].map(
-      unlessInMaintenance(host),
-    );
+    return [
+      { ...finding('missing', node, `a row ${declaredEndpoint(place)} in ${statement}`, 'none', ''), ...advice },
+    ].map(unlessInMaintenance(host));
   }
   const found = [
     ...decommissioned(node, row),
