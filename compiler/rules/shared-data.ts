@@ -1,8 +1,9 @@
 import type { BucketSettings } from '../contract/cluster-json.ts';
+import { declaredScheme } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { bePortNames } from '../ports/names.ts';
-import { confLinesAsRecord } from '../schema/settings.ts';
+import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
 import { hasNoAddressRanges } from './addresses.ts';
 import { hasBucketProperty } from './bucket.ts';
@@ -47,8 +48,12 @@ export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[]
   const { shared_data: shared } = draft;
   const release = draft.starrocks.version?.value ?? '';
   if (shared === undefined) return draft.hosts.flatMap(host => checkIgnoredObjectStorageConf(host, release));
+
+  const ofVolume = checkStorageVolume(shared, draft.starrocks.version?.value);
+  const isVolumeRefused = ofVolume.some(({ code }) => code.startsWith('E_'));
   return [
-    ...checkStorageVolume(shared, draft.starrocks.version?.value),
+    ...ofVolume,
+    ...(isVolumeRefused ? [] : silentPlainHttp(shared)),
     ...checkStorageInConf(draft, shared, release),
     ...refuseBeSettings(draft),
     ...unwantedComputeNodes(draft),
@@ -56,6 +61,18 @@ export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[]
     ...replicas(draft),
     ...withoutComputeNodes(draft),
   ];
+}
+
+/** Warns of an endpoint that means plain HTTP without saying so. Running clusters depend on that meaning, so it stays. */
+function silentPlainHttp({ properties }: DraftSharedData): ClusterYamlFinding[] {
+  const line = properties.find(({ name }) => name === 'aws.s3.endpoint');
+  if (line === undefined || declaredScheme(confLinesAsRecord(properties)) !== undefined) return [];
+  const endpoint = confValueText(line.value);
+  if (endpoint === '') return [];
+
+  const message = 'The endpoint has no scheme, so the tables travel to the bucket in plain HTTP, without encryption.';
+  const hint = `For TLS, write \`aws.s3.endpoint: "https://${endpoint}"\`. To keep plain HTTP, write \`aws.s3.endpoint: "http://${endpoint}"\`.`;
+  return [{ code: 'W_SHARED_DATA', at: line.value.at, message, hint }];
 }
 
 /** Refuses storage lines in `fe_conf` beside `shared_data`, because the two could contradict each other. */

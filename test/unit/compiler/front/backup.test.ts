@@ -47,8 +47,23 @@ it.each([
   expect(diagnose(file(at(properties)))).toEqual([]);
 });
 
-it('the S3 endpoint under `shared_data` needs no http:// or https://', () => {
-  expect(diagnose(file(bucket, `shared_data: ${at('aws.s3.endpoint: minio:9000')}`))).toEqual([]);
+describe('the S3 endpoint under `shared_data`', () => {
+  const findingsOf = (properties: string) => diagnose(file(bucket, `shared_data: ${at(properties)}`));
+
+  it.each(['minio:9000', 's3.eu-central-1.amazonaws.com', 'storage.example.com:443'])(
+    'gets a warning if it means plain HTTP without saying so: %s',
+    endpoint => {
+      const findings = findingsOf(`aws.s3.endpoint: ${endpoint}`);
+      expect(findings).toEqual([expect.stringMatching(/W_SHARED_DATA .*plain HTTP/)]);
+
+      const advised = [...(findings[0] ?? '').matchAll(/`(.+?)`/g)].map(([, line = '']) => line);
+      expect(advised.map(findingsOf)).toEqual([[], []]);
+    },
+  );
+
+  it.each(['true', 'false'])('gets no warning with `aws.s3.enable_ssl: %s`', value => {
+    expect(findingsOf(`aws.s3.endpoint: minio:9000, aws.s3.enable_ssl: ${value}`)).toEqual([]);
+  });
 });
 
 describe('an unusable `backup` setting', () => {
