@@ -51,6 +51,17 @@ it('preparing machines lists every change, asks once, and makes the changes afte
   ]);
 });
 
+it('only `doctor --fix` closes folders, after listing them; a deploy does not offer it', async () => {
+  const open = machine({ open_folders: '/opt/starrocks-ha/state/fe recorded own member ;' });
+  expect(await prepareMachines(preparer(), open, { yes: true })).toBeNull();
+  expect(made).toEqual([]);
+
+  terminal.answers = ['y'];
+  await prepareMachines(preparer(), open, { fix: true });
+  expect(terminal.said).toMatch(/\/opt\/starrocks-ha\/state\/fe\n.*Make these changes/s);
+  expect(made).toEqual([{ kind: 'run', commandWords: ['chmod', 'o=', '/opt/starrocks-ha/state/fe'] }]);
+});
+
 const WITHOUT_DOCKER = { docker: unknownWithCause('not-installed', 'docker is not installed') };
 
 it.each([

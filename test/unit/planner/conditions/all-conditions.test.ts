@@ -114,7 +114,9 @@ describe('doctor and a deploy', () => {
     // names.test.ts has machines with names, and machine-checks.test.ts has machines that only have a proxy or Prometheus.
     const ofTools = ['Prometheus reaches the nodes', 'HAProxy reaches the FEs', 'address of clients is free'];
     // folders.test.ts has machines with further disks.
-    const elsewhere = [...ofTools, 'new folders are not on the root disk'];
+    // closed-folders.test.ts has machines with real folders.
+    const ofModes = ['folders are closed to other accounts', 'shared folders are closed to other accounts'];
+    const elsewhere = [...ofTools, ...ofModes, 'new folders are not on the root disk'];
     const others = MACHINE_CONDITIONS.filter(
       ({ appliesTo, name }) => appliesTo !== 'named' && !elsewhere.includes(name),
     );

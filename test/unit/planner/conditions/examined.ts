@@ -47,6 +47,7 @@ export const good: Readonly<Record<string, string>> = {
   data_disks: '/dev/sda1 82149512 /;/dev/sdb 82149512 /data;',
   file_system: 'xfs',
   folder_entries: './',
+  open_folders: '',
   inodes_free: '16318693',
   mount_options: 'rw,relatime',
   firewall: '',

@@ -3,6 +3,7 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { FIREWALL_LETS_MACHINES_IN, portsForClients } from '../planner/conditions/firewall.ts';
 import { HAS_ITS_ADDRESS } from '../planner/conditions/network.ts';
+import { OWN_FOLDERS_ARE_CLOSED } from '../planner/conditions/open-folders.ts';
 import { KEEPALIVED } from '../planner/world/nodes/placement.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import {
@@ -37,14 +38,15 @@ type Preparer = Pick<MachineExaminer, 'look' | 'make' | 'recordWarnings'>;
 /**
  * Lists the fixes that the machines need, such as installing Docker, asks for confirmation once, and applies them.
  * @param yes true with `--yes`, which skips the confirmation
+ * @param fix true for `doctor --fix`. A deploy does not offer to close folders, because that may lock out their readers.
  * @returns the results of checking the machines again; null if nothing was changed
  */
 export async function prepareMachines(
   examiner: Preparer,
   seen: MachineCheckResults,
-  { yes = false }: { readonly yes?: boolean },
+  { yes = false, fix = false }: { readonly yes?: boolean; readonly fix?: boolean },
 ): Promise<MachineCheckResults | null> {
-  const lacking = fixableProblems(seen);
+  const lacking = fixableProblems(seen).filter(({ result }) => fix || result.name !== OWN_FOLDERS_ARE_CLOSED.name);
   if (lacking.length === 0) return null;
 
   const tooSmall = seen.machines.flatMap(({ conditionResults }) =>

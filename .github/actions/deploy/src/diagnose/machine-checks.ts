@@ -15,6 +15,7 @@ import {
 } from '../planner/conditions/condition.ts';
 import { lacksNodeImage } from '../planner/conditions/docker.ts';
 import { type RouteTarget, targetsOfProxiesAndMonitoring } from '../planner/conditions/network.ts';
+import { privateFoldersOf } from '../planner/conditions/open-folders.ts';
 import { routesFrom } from '../planner/conditions/routes.ts';
 import type { ParallelStepWave } from '../planner/plan/plan.ts';
 import type { Fleet } from '../planner/world/cluster-view.ts';
@@ -63,7 +64,13 @@ const foldersToExamine = (host: CompiledHost) => ({
 
 /** Returns the probe requests that collect the extra facts that `runMachineChecks` needs about one machine. */
 export const probesForMachineChecks = (host: CompiledHost, fleet: Fleet): ProbeQuestion[] => [
-  { kind: 'machine', address: host.address, ...foldersToExamine(host), ...hostNamesToResolve(fleet.desired) },
+  {
+    kind: 'machine',
+    address: host.address,
+    ...foldersToExamine(host),
+    filledFolders: privateFoldersOf(host).map(({ path }) => path),
+    ...hostNamesToResolve(fleet.desired),
+  },
   ...routeQuestions([...routesFrom(fleet, host, 'nodes'), ...targetsOfProxiesAndMonitoring(fleet, host)]),
 ];
 

@@ -2,7 +2,7 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { BOOT_FILES, BOOT_UNITS } from '../../planner/conditions/boot-units.ts';
-import { type FilledFolder, filledFoldersOf } from '../../planner/world/disks/filled-folders.ts';
+import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../../planner/world/disks/filled-folders.ts';
 import { isInDeployDir } from '../../planner/world/disks/written-folders.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
 import { selectHostsByAddress } from '../../run/chosen-hosts.ts';
@@ -36,33 +36,6 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
     '',
   ].join('\n');
 }
-
-const STORAGE_NAMES = `data meta persistent snapshot trash tmp clone replication unused
-  error_log rejected_record mini_download dpp_download align_tag spill datacache
-  starlet_cache .testfile starrocks-ha.stamp starrocks-ha.owner starrocks-ha.*.new
-  .starrocks-ha-copy cluster_id`;
-
-/**
- * Shell patterns for all that a container or a deploy puts into a folder (olap_define.h, Log4jConfig.java). The id comes
- * last. A pattern is no proof: it only spares what a person has put into a folder of ours.
- */
-const USUAL_NAMES: Readonly<Record<Exclude<FilledFolder['use'], 'state'>, string>> = {
-  meta: 'bdb .starrocks-ha-copy image',
-  storage: STORAGE_NAMES,
-  cache: STORAGE_NAMES,
-  spill: 'data',
-  log: `fe.log* fe.*.log* be.INFO* be.WARNING* be.ERROR* be.FATAL* be.gc.log*
-  cn.INFO* cn.WARNING* cn.ERROR* cn.FATAL* fe.out* be.out* cn.out* jni.*.log*
-  jni.log* proc_profile spark_launcher_log`,
-  plugins: '*',
-  'state-copy': 'peers joining founding refused member',
-  // The name of a block is a ULID.
-  prometheus: 'wal chunks_head lock queries.active 01????????????????????????',
-  alertmanager: 'nflog silences',
-  grafana: 'grafana.db grafana.db-* plugins png csv pdf alerting unified-search',
-  haproxy: 'admin.sock',
-  keepalived: 'state',
-};
 
 /** The records themselves, which every version has written under these very names. */
 const OWN_STATE = `.staged .held .lock .lock.owner state/fe state/be-cn state/history

@@ -9,6 +9,7 @@ import { CONTAINER_HOSTS_FILE_IS_CURRENT, HOST_NAMES_RESOLVE } from './host-name
 import { NETWORK_CONDITIONS } from './network.ts';
 import { NEW_FOLDER_CONDITIONS } from './new-folders.ts';
 import { SURVIVES_REBOOT_CONDITIONS } from './next-boot.ts';
+import { OPEN_FOLDER_CONDITIONS } from './open-folders.ts';
 import { PORT_CONDITIONS } from './ports.ts';
 
 /** Everything that must be true of a machine. */
@@ -17,6 +18,7 @@ export const MACHINE_CONDITIONS: readonly MachineCondition[] = [
   ...DOCKER_CONDITIONS,
   ...DISK_CONDITIONS,
   ...NEW_FOLDER_CONDITIONS,
+  ...OPEN_FOLDER_CONDITIONS,
   ...HARDWARE_CONDITIONS,
   ...KERNEL_CONDITIONS,
   ...CLOCK_CONDITIONS,

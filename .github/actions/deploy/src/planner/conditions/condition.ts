@@ -56,7 +56,8 @@ export interface MachineCondition {
   /**
    * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
    * `findFault` needs. They can use the functions of probe-facts.sh, `$address`, `$deploy_dir`, the cluster's
-   * `$host_names` ('' if it uses addresses), and the other folders of `examinedFoldersOf` as `$node_folders`.
+   * `$host_names` ('' if it uses addresses), the other folders of `examinedFoldersOf` as `$node_folders`, and
+   * `privateFoldersOf` as `$filled_folders`.
    */
   readonly factCommands: Readonly<Record<string, string>> | null;
   /** Like `factCommands`, for facts that only the fix reads. The fix must also work without them. */

@@ -7,6 +7,7 @@ do_asideMetadata() {
   check_stopped starrocks-fe 'the FE runs: its metadata is not touched'
   [ -e "$meta" ] || exit 0
   { mv -nT "$meta" "$aside" && [ ! -e "$meta" ] && mkdir -p "$meta"; } || die "$meta cannot be moved aside"
+  close_folder "$meta"
   inherit_own "$meta" "$aside"
   record_own "$meta/"
   for record in joining founding refused has-written; do rm -f "$dir/state/fe/$record" "$state_copy/$record"; done

@@ -12,7 +12,7 @@ ask_network() {
       registry) (printf 'registry %s %s\n' "$2" "$(reach_registry "$2")") & ;;
       machine) (printf 'reverse %s %s\n' "$2" "$(try_reverse_lookup "$2")") & ;;
     esac
-    case $1 in container | registry) words=2 ;; tcp | log) words=3 ;; file | period) words=4 ;; machine) words=6 ;; *) words=1 ;; esac
+    case $1 in container | registry) words=2 ;; tcp | log) words=3 ;; file | period) words=4 ;; machine) words=7 ;; *) words=1 ;; esac
     shift "$words"
     words_left=$((words_left - words))
   done

@@ -2,7 +2,7 @@
 # everything that can hang has a limit.
 #
 #   probe.sh [container NAME] [log NAME LINES] [file NAME PATH LINES] [tcp ADDRESS PORT] [registry IMAGE]
-#            [period NAME SINCE UNTIL] [machine ADDRESS DEPLOY_DIR FACTS HOST_NAMES NODE_FOLDERS] ...
+#            [period NAME SINCE UNTIL] [machine ADDRESS DEPLOY_DIR FACTS HOST_NAMES NODE_FOLDERS FILLED_FOLDERS] ...
 #
 # Prints lines from `begin` to `end`, one for each question and in that order: `tcp` and `registry` as one word, the
 # others in base64, so that no log can forge an answer.
@@ -56,12 +56,12 @@ put_best_result() {
 # print_fact NAME VALUE: keeps only the first line, so that no value can add another fact
 print_fact() { printf '%s %s\n' "$1" "${2%%"$line_end"*}"; }
 
-# machine_facts ADDRESS DEPLOY_DIR FACTS HOST_NAMES NODE_FOLDERS NETWORK_ANSWERS
+# machine_facts ADDRESS DEPLOY_DIR FACTS HOST_NAMES NODE_FOLDERS FILLED_FOLDERS NETWORK_ANSWERS
 machine_facts() {
   print_fact system "$(distribution)"
   print_fact zone "$(date +%z)"
   print_fact now "$(date +%s)"
-  for fact in $3; do print_fact "$fact" "$(fact_of "$fact" "$1" "$2" "$4" "$5" "$6")"; done
+  for fact in $3; do print_fact "$fact" "$(fact_of "$fact" "$1" "$2" "$4" "$5" "$6" "$7")"; done
 }
 
 # A daemon that hangs is asked only once: each further question would wait as long again.
@@ -78,7 +78,7 @@ while [ $# -gt 0 ]; do
     file) end_of_file "$3" "$4" | put_answer file; shift 4 ;;
     tcp) put_best_result "$2" "$3" "$network_answers"; shift 3 ;;
     registry) printf '\nregistry %s\n' "$(answer_about "registry $2" "$network_answers")"; shift 2 ;;
-    machine) machine_facts "$2" "$3" "$4" "$5" "$6" "$network_answers" | put_answer machine; shift 6 ;;
+    machine) machine_facts "$2" "$3" "$4" "$5" "$6" "$7" "$network_answers" | put_answer machine; shift 7 ;;
     *) exit 64 ;;
   esac
 done

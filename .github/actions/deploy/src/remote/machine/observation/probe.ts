@@ -34,6 +34,8 @@ export type ProbeQuestion =
       readonly deployFolder: string;
       /** The other folders whose disks are examined. */
       readonly nodeFolders?: readonly string[];
+      /** The folders whose permissions are examined. */
+      readonly filledFolders?: readonly string[];
       readonly beforeTask?: DeployTaskOnMachine;
       /** The names of all machines, if the cluster addresses them by name. */
       readonly hostNames?: readonly string[];
@@ -80,6 +82,7 @@ const words = (question: ProbeQuestion): string[] => {
         factsBefore(question.beforeTask).join(' '),
         question.hostNames?.join(' ') ?? '',
         question.nodeFolders?.join(' ') ?? '',
+        question.filledFolders?.join(' ') ?? '',
       ];
   }
 };
@@ -107,7 +110,7 @@ const commandsOf = (conditions: typeof MACHINE_CONDITIONS): ReadonlyMap<string, 
 /** The shell function that prints one fact, by its name. */
 const FACT_OF = `# shellcheck disable=SC2086 # folders are words
 fact_of() {
-  address=$2 deploy_dir=$3 host_names=$4 node_folders=$5 network_answers=$6
+  address=$2 deploy_dir=$3 host_names=$4 node_folders=$5 filled_folders=$6 network_answers=$7
   case $1 in
 ${[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `    ${name}) ${command} ;;`).join('\n')}
   esac

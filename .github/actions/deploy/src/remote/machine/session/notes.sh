@@ -5,6 +5,7 @@ do_writeState() {
   copies=$1
   shift
   { [ $# -eq 0 ] || printf '%s\n' "$@"; } >"$tmp/peers" || die "$tmp/peers cannot be written"
+  close_new_deploy_dir
   printf '%s\n' "$dir/state/fe" "$copies" | while read -r folder; do
     [ -n "$folder" ] || continue
     ! is_empty "$folder" || record_own "$folder/"

@@ -1,0 +1,154 @@
+/**
+ * Other accounts of a machine must not read the folders of nodes. A deploy closes only new folders (own-paths.sh), and
+ * these conditions find the others.
+ */
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../world/disks/filled-folders.ts';
+import { newFoldersOf } from '../world/disks/written-folders.ts';
+import { nodeServicesOf } from '../world/nodes/placement.ts';
+import {
+  automaticFix,
+  conditionFromShellProbes,
+  type MachineCheckInput,
+  type MachineCondition,
+  runCommandChange,
+} from './condition.ts';
+
+type PrivateFolder = Pick<FilledFolder, 'use' | 'path'>;
+
+/** Returns the folders in which the nodes of a machine, and the runs, keep what no other account may read. */
+export function privateFoldersOf(host: CompiledHost): PrivateFolder[] {
+  const nodes = new Set<string>(nodeServicesOf(host).map(({ name }) => name));
+  return [
+    ...filledFoldersOf(host).filter(({ service }) => nodes.has(service)),
+    { use: 'state', path: `${host.deploy_dir}/state/history` },
+  ];
+}
+
+/** A record of `open_folders` in probe-facts.sh. */
+interface OpenFolder {
+  readonly path: string;
+  readonly isRecorded: boolean;
+  /** Whether the SSH user would be locked out too. */
+  readonly isLent: boolean;
+  readonly names: readonly string[];
+}
+
+const parseOpenFolders = (printed: string): OpenFolder[] =>
+  printed
+    .split(';')
+    .filter(Boolean)
+    .map(record => {
+      const [path = '', recorded, right, ...names] = record.trim().split(' ');
+      return { path, isRecorded: recorded === 'recorded', isLent: right !== 'own', names };
+    });
+
+const SERVICE_FOLDERS = 'fe be be-0 cn prometheus alertmanager grafana haproxy keepalived'.split(' ');
+
+/** Shell patterns for all that deploys and containers put into `deploy_dir`. */
+const DEPLOY_DIR_NAMES = [
+  '.lock .lock.owner .staged .held .env app.env starrocks-*.env docker-compose.yml conf run files state replaced data log',
+  ...SERVICE_FOLDERS.map(name => `data/${name} log/${name}`),
+].join(' ');
+
+function holdsOnly({ names }: OpenFolder, patterns: string): boolean {
+  const alternatives = `${patterns} starrocks-ha*`
+    .split(/\s+/)
+    .map(pattern => pattern.replaceAll('.', '\\.').replaceAll('*', '.*'));
+  const usualName = new RegExp(`^(${alternatives.join('|')})$`);
+  return names.every(name => usualName.test(name));
+}
+
+/**
+ * Says whose folder this is. `ours`: we have made it, or it holds nothing but the files of this cluster; machines have
+ * no record of folders from 0.8.0 and earlier. `shared`: a node uses it among other files. null: no node uses it.
+ */
+function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): 'ours' | 'shared' | null {
+  const { path, isRecorded, names } = folder;
+  if (path === host.deploy_dir)
+    return machine.last_deploy !== null && holdsOnly(folder, DEPLOY_DIR_NAMES) ? 'ours' : null;
+  if (newFoldersOf(host, machine).some(({ host: newPath }) => newPath === path)) return null;
+
+  const declared = privateFoldersOf(host);
+  const use = declared.find(one => one.path === path)?.use;
+  if (use === 'state') return 'ours';
+  if (use !== undefined) {
+    // A folder that is used for two things, such as metadata and logs, has the names of both.
+    const usualNames = declared.flatMap(one => (one.path === path && one.use !== 'state' ? USUAL_NAMES[one.use] : []));
+    return isRecorded || holdsOnly(folder, usualNames.join(' ')) ? 'ours' : 'shared';
+  }
+
+  const isPartOfStorage = declared.some(one => one.use === 'storage' && path.replace(/\/[^/]+$/, '') === one.path);
+  if (isRecorded && isPartOfStorage) return 'ours';
+
+  // This is a copy, or a folder that a node has left. Somebody else may use it by now.
+  const isInState = path.startsWith(`${host.deploy_dir}/state/`);
+  const isLeftByNode = [USUAL_NAMES.meta, USUAL_NAMES.storage, USUAL_NAMES.log].some(usual => holdsOnly(folder, usual));
+  return !isInState && names.length > 0 && isLeftByNode ? 'ours' : null;
+}
+
+/** Returns the open folders of one kind; null if the machine cannot tell, or the SSH user depends on an open one. */
+function openFoldersOf(examined: MachineCheckInput, owner: 'ours' | 'shared'): string[] | null {
+  const all = parseOpenFolders(examined.probeAnswer?.machineFacts['open_folders'] ?? '?');
+  if (all.some(({ path }) => path === '?')) return null;
+
+  const folders = all.filter(folder => ownerOf(folder, examined) === owner);
+  const paths = folders.flatMap(({ path, isLent }) => (isLent ? [] : path));
+  return paths.length === 0 && folders.length > 0 ? null : paths;
+}
+
+/** Leaves out the folders inside another listed one. */
+const outermost = (paths: readonly string[]): string[] =>
+  paths.filter(path => !paths.some(parent => path.startsWith(`${parent}/`)));
+
+const closeWords = (paths: readonly string[]): string[] => ['chmod', 'o=', ...paths];
+
+const factCommands = { open_folders: 'open_folders "$deploy_dir" $filled_folders' };
+
+export const OWN_FOLDERS_ARE_CLOSED: MachineCondition = conditionFromShellProbes({
+  name: 'folders are closed to other accounts',
+  appliesTo: 'all',
+  checkedBefore: null,
+  refusalCode: null,
+  factCommands,
+  findFault: (_, examined) => {
+    const paths = openFoldersOf(examined, 'ours');
+    if (paths === null) return null;
+    return paths.length > 0 && `Every account of ${examined.host.address} can read ${joinWithAnd(outermost(paths))}.`;
+  },
+  whyItMatters: 'Metadata and logs hold passwords and keys, and storage folders hold the rows.',
+  fix: examined => {
+    const paths = openFoldersOf(examined, 'ours') ?? [];
+    return {
+      ...automaticFix('Close the folders to other accounts. A log shipper then needs an ACL: see security.md', [
+        runCommandChange(...closeWords(paths)),
+      ]),
+      alsoDoes: `These folders are closed, and no node restarts: ${paths.join(', ')}`,
+    };
+  },
+});
+
+const SHARED_FOLDERS_ARE_CLOSED = conditionFromShellProbes({
+  name: 'shared folders are closed to other accounts',
+  appliesTo: 'nodes',
+  checkedBefore: null,
+  refusalCode: null,
+  factCommands,
+  findFault: (_, examined) => {
+    const paths = openFoldersOf(examined, 'shared');
+    if (paths === null) return null;
+    return (
+      paths.length > 0 &&
+      `Every account of ${examined.host.address} can read ${joinWithAnd(paths)}, where a node writes among other files.`
+    );
+  },
+  whyItMatters: 'The files of a node may hold passwords, keys and rows.',
+  fix: examined => ({
+    todo: 'Give the node a folder of its own in cluster.yaml. Or close the folder, if no other account needs it',
+    command: shellLine(['sudo', ...closeWords(openFoldersOf(examined, 'shared') ?? [])]),
+  }),
+});
+
+export const OPEN_FOLDER_CONDITIONS: readonly MachineCondition[] = [OWN_FOLDERS_ARE_CLOSED, SHARED_FOLDERS_ARE_CLOSED];

@@ -1,0 +1,229 @@
+import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { CompiledHost, MountedFolder } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { probesForMachineChecks } from '#deploy/diagnose/machine-checks.ts';
+import { evaluateCondition } from '#deploy/planner/conditions/condition.ts';
+import { OPEN_FOLDER_CONDITIONS } from '#deploy/planner/conditions/open-folders.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import { machineFixCommand } from '#deploy/remote/machine/machines/make-change.ts';
+import { parseProbeAnswer, probeCommand } from '#deploy/remote/machine/observation/probe.ts';
+import type { SessionOperation } from '#deploy/remote/machine/session/requests.ts';
+import { openMachineSession } from '#deploy/remote/machine/session/session.ts';
+import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
+import { wellMachine } from '../../../planner/conditions/examined.ts';
+import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, shells } from '../machine.ts';
+
+describeOnMachines(shells, 'the folders of nodes and other accounts, with', shell => {
+  let machine: Machine;
+  let host: CompiledHost;
+
+  /** Paths of this suite are relative to the machine's root, and `deploy` is its deploy_dir. */
+  const at = (path: string): string => join(machine.root, path);
+  const folder = (use: MountedFolder['use'], path: string): MountedFolder => ({
+    use,
+    host: at(path),
+    container: `/opt/starrocks/${use}`,
+  });
+  const openOnes = (...paths: readonly string[]): string[] => paths.filter(path => statSync(at(path)).mode & 0o007);
+
+  /** Creates files, and folders for paths that end with a slash, which every account may read. */
+  function create(...paths: readonly string[]): void {
+    for (const path of paths) {
+      mkdirSync(path.endsWith('/') ? at(path) : dirname(at(path)), { recursive: true });
+      if (!path.endsWith('/')) writeFileSync(at(path), '');
+      for (let parent = dirname(`${path}x`); parent !== '.'; parent = dirname(parent)) chmodSync(at(parent), 0o755);
+    }
+  }
+
+  beforeEach(() => {
+    machine = new Machine(shell, { commands: 'all' });
+    const { fe, be } = machine.host;
+    const ofFe = [folder('meta', 'disk/meta'), folder('state-copy', 'disk/meta.state'), folder('log', 'logs')];
+    const ofBe = [folder('storage', 'disk/be'), folder('spill', 'spill'), folder('state-copy', 'deploy/data/be/state')];
+    host = { ...machine.host, fe: fe && { ...fe, folders: ofFe }, be: be.map(one => ({ ...one, folders: ofBe })) };
+  });
+
+  afterEach(() => machine.remove());
+
+  async function run(...operations: readonly SessionOperation[]): Promise<void> {
+    const session = await openMachineSession(machine.connection(), host, {
+      cluster,
+      filesByPath: machine.files,
+      lockOwner: { run: 'run 1', actor: 'me', commit: 'abc' },
+      repository: 'us/here',
+      secrets: [],
+      counters: newSshCounters(),
+      cachedFacts: {
+        docker: knownValue({ engine_version: '28.5.2', compose_version: '2.40.0' }),
+        image_ids_by_reference: {},
+      },
+    });
+    try {
+      await session.lock();
+      for (const operation of operations) await session.run(operation);
+    } finally {
+      await session.close();
+    }
+  }
+
+  const deploy = (): Promise<void> =>
+    run(
+      { kind: 'stage', host: host.address, digest: HOST_DIGEST },
+      { kind: 'writeState', host: host.address, peers: ['10.0.0.1'] },
+      ...(host.fe === null ? [] : [activate('starrocks-fe', FE_DIGEST)]),
+      activate('starrocks-be', BE_DIGEST),
+    );
+
+  const activate = (service: 'starrocks-fe' | 'starrocks-be', digest: string): SessionOperation => ({
+    kind: 'activate',
+    host: host.address,
+    service,
+    expected_digest: null,
+    digest,
+  });
+
+  const NODE_FOLDERS = ['disk/meta', 'disk/meta.state', 'logs', 'disk/be', 'spill', 'deploy/data/be/state'];
+  const STATE_FOLDERS = ['deploy/state/fe', 'deploy/state/be', 'deploy/state/history'];
+
+  /** The machine as an earlier version has left it, without a record of its own paths. */
+  const createOlderCluster = (): void =>
+    create(
+      ...['deploy/docker-compose.yml', 'deploy/.staged/', 'deploy/state/deployed.json', 'deploy/state/history/a.json'],
+      ...['deploy/state/fe/member', 'deploy/state/be/member', 'deploy/data/be/state/member', 'disk/meta.state/member'],
+      ...['disk/meta/bdb/0.jdb', 'disk/meta/image/VERSION', 'logs/fe.audit.log.20270101-1', 'logs/fe.log'],
+      ...['disk/be/cluster_id', 'disk/be/data/0/', 'spill/data/'],
+    );
+
+  describe('a deploy', () => {
+    it('closes deploy_dir and every folder of a new node, and no parent', async () => {
+      create('disk/lost+found/', 'disk/be/lost+found/');
+      await deploy();
+      expect(openOnes('deploy', ...NODE_FOLDERS, ...STATE_FOLDERS, 'deploy/data/fe/plugins', 'disk')).toEqual(['disk']);
+    });
+
+    it('leaves open what a BE with `run_as` must pass through or read', async () => {
+      host = { ...host, fe: null };
+      await deploy();
+      const needed = ['deploy/state', 'deploy/state/fe', 'deploy/conf/be'];
+      expect(openOnes('deploy', 'deploy/data/be/state', ...needed)).toEqual(needed);
+    });
+
+    it("closes no folder with somebody else's files, but its own folders in it", async () => {
+      create('deploy/notes.txt', 'disk/be/theirs/', 'logs/syslog');
+      await deploy();
+      const shared = ['deploy', 'disk/be', 'disk/be/theirs', 'logs'];
+      expect(openOnes(...shared, 'disk/be/data', 'disk/be/meta', ...STATE_FOLDERS)).toEqual(shared);
+    });
+
+    it('keeps the rights of the group of a prepared folder', async () => {
+      create('logs/');
+      chmodSync(at('logs'), 0o2775);
+      await deploy();
+      expect(statSync(at('logs')).mode & 0o777).toBe(0o770);
+    });
+
+    it('closes no folder of an existing cluster, even if its containers are gone', async () => {
+      createOlderCluster();
+      await deploy();
+      const all = ['deploy', ...NODE_FOLDERS, ...STATE_FOLDERS];
+      expect(openOnes(...all)).toEqual(all);
+    });
+
+    it('closes the new metadata folder of an FE that rejoins', async () => {
+      await deploy();
+      rmSync(join(machine.fake, 'box/starrocks-fe'), { recursive: true, force: true });
+      await run({ kind: 'asideMetadata', host: host.address, reason: 'rejoin' });
+      expect(openOnes('disk/meta')).toEqual([]);
+    });
+  });
+
+  describe('`doctor`', () => {
+    const deployed: Partial<ObservedMachine> = {
+      last_deploy: { cluster: cluster.cluster, repository: '', commit: '', run: '', time: '' },
+      file_hashes: { 'starrocks-fe.env': '', 'starrocks-be.env': '' },
+    };
+
+    /** Returns the results for our own folders, and for shared ones. */
+    async function examine(seen = deployed) {
+      const observed = { ...wellMachine(), ...seen };
+      const fleet = { desired: { ...cluster, hosts: [host] }, machines: new Map([[host.address, observed]]) };
+      const questions = probesForMachineChecks(host, fleet).filter(({ kind }) => kind === 'machine');
+      const probeAnswer = parseProbeAnswer(questions, (await machine.exec(probeCommand(questions))).stdout);
+      return OPEN_FOLDER_CONDITIONS.map(one => evaluateCondition(one, { host, machine: observed, fleet, probeAnswer }));
+    }
+
+    const levels = async (seen = deployed) => (await examine(seen)).map(result => result?.level);
+
+    async function fix(): Promise<void> {
+      const [own] = await examine();
+      for (const change of own?.changes ?? []) expect((await machine.exec(machineFixCommand(change))).exitCode).toBe(0);
+    }
+
+    it('finds nothing after a first deploy', async () => {
+      await deploy();
+      expect(await levels()).toEqual(['ok', 'ok']);
+    });
+
+    it('finds nothing before a first deploy', async () => {
+      create('deploy/', 'disk/be/', 'logs/syslog');
+      expect(await levels({})).toEqual(['ok', 'ok']);
+    });
+
+    it('lists and closes the folders of an older cluster, with their copies', async () => {
+      const copies = ['disk/meta.copy-20270101T000000Z-4.1.8', 'disk/meta.aside-20270101T000000Z-rejoin', 'old.moved'];
+      createOlderCluster();
+      create(...copies.map(copy => `${copy}/image/VERSION`));
+      writeFileSync(at('deploy/state/own-paths'), `${at('old.moved')}/\n`);
+      const all = ['deploy', ...NODE_FOLDERS, ...STATE_FOLDERS, ...copies];
+
+      const [own, shared] = await examine();
+      expect([own?.level, shared?.level]).toEqual(['warn', 'ok']);
+      expect(
+        own?.alsoDoes
+          ?.split(/[:,] /)
+          .filter(word => word.startsWith('/'))
+          .toSorted(),
+      ).toEqual(all.map(at).toSorted());
+
+      await fix();
+      expect(openOnes(...all, 'disk', 'deploy/state')).toEqual(['disk', 'deploy/state']);
+      expect(await levels()).toEqual(['ok', 'ok']);
+    });
+
+    it("leaves a folder with somebody else's files to a person", async () => {
+      createOlderCluster();
+      create('deploy/data/theirs/', 'logs/my; log', 'reused/theirs');
+      writeFileSync(at('deploy/state/own-paths'), `${at('reused')}/\n`);
+
+      await fix();
+      expect(openOnes('deploy', 'reused', ...NODE_FOLDERS)).toEqual(['deploy', 'reused', 'logs']);
+      const [own, shared] = await examine();
+      expect(own?.level).toBe('ok');
+      expect(shared).toMatchObject({ level: 'warn', command: `sudo chmod o= ${at('logs')}` });
+      expect(shared?.changes).toBeUndefined();
+    });
+
+    it('closes a folder that a deploy has made, whatever it holds now', async () => {
+      createOlderCluster();
+      create('logs/heap.hprof');
+      writeFileSync(at('deploy/state/own-paths'), `${at('logs')}/\n`);
+      await fix();
+      expect(openOnes('logs')).toEqual([]);
+    });
+
+    it('does not close the list of FEs on a machine without an FE, which a BE with `run_as` reads', async () => {
+      host = { ...host, fe: null };
+      await deploy();
+      expect(await levels()).toEqual(['ok', 'ok']);
+    });
+
+    it('does not lock out an SSH user who is neither root nor the owner', async () => {
+      createOlderCluster();
+      machine.fakeCommand('id', 'echo 4711');
+      const [own] = await examine();
+      expect([own?.level, own?.changes]).toEqual(['unknown', undefined]);
+    });
+  });
+});
