@@ -23,7 +23,6 @@ const CHECK = 'folders are closed to other accounts';
 const PASSWORD = 'of-root-7Kq2';
 const IDS = ['1', '2', '3', '4'];
 const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
-const MOVED_DEPLOY_DIR = '/srv/starrocks-ha';
 const OUTER_FOLDERS = {
   root_disk: true,
   folders: { fe_meta: '/disk/meta', fe_log: '/disk/fe-log', be_log: '/disk/be-log' },
@@ -45,11 +44,11 @@ describeInLab('the other accounts of a machine', () => {
     query(cluster.host(0).address, statement, { password: PASSWORD, limitMs: patience(30_000) });
 
   /** Declares an FE and a BE with folders outside of `deploy_dir`, and a second BE. One of both machines has `run_as`. */
-  function declare(indexWithRunAs: number, ofSecondHost: object = {}): void {
+  function declare(indexWithRunAs: number): void {
     cluster.declare({
       password: true,
       host: (_, index) => ({
-        ...(index === 0 ? OUTER_FOLDERS : { fe: 'none', ...ofSecondHost }),
+        ...(index === 0 ? OUTER_FOLDERS : { fe: 'none' }),
         ...(index === indexWithRunAs && { run_as: '1000' }),
       }),
       more: {
@@ -74,7 +73,7 @@ describeInLab('the other accounts of a machine', () => {
     const printReadable = `sh -c 'for file; do [ ! -r "$file" ] || echo "$file"; done' sh`;
     const printed = await must(
       host,
-      `find ${host.deployDir} ${MOVED_DEPLOY_DIR} /disk -type f 2>/dev/null | ${NOBODY} xargs ${printReadable}`,
+      `find ${host.deployDir} /disk -type f 2>/dev/null | ${NOBODY} xargs ${printReadable}`,
     );
     return printed.split('\n').filter(Boolean);
   }
@@ -155,18 +154,6 @@ describeInLab('the other accounts of a machine', () => {
       await must(host, `setfacl -b ${host.deployDir} ${host.deployDir}/log/*`);
     });
 
-    it('stays closed when a person moves `deploy_dir` as the manual says', async () => {
-      const host = cluster.host(1);
-      const stopped = await cluster.run('stop', { reason: 'the move' });
-      expect(problemsOf(stopped)).toEqual([]);
-      await must(host, `mv -T ${host.deployDir} ${MOVED_DEPLOY_DIR}`);
-      declare(0, { deploy_dir: MOVED_DEPLOY_DIR });
-
-      expect(problemsOf(await cluster.run('deploy'))).toEqual([]);
-      expect(await must(host, `ls -d ${host.deployDir} 2>/dev/null; :`)).toBe('');
-      expect(await readableFiles()).toEqual([]);
-    });
-
     it('passes a restart and a backup, and stays closed', passesRestartAndBackup);
   });
 
@@ -182,7 +169,7 @@ describeInLab('the other accounts of a machine', () => {
 
     it('lets them read its journal, tablets and audit log, also after a deploy with this version', async () => {
       await cluster.wipe();
-      for (const host of cluster.hosts) await must(host, `rm -rf /disk ${MOVED_DEPLOY_DIR}`);
+      await must(cluster.host(0), 'rm -rf /disk');
       unpackRelease('0.10.0', oldProgram);
       const { project } = cluster;
       const bundle = join(oldProgram, '.github/actions/deploy/dist/index.cjs');

@@ -182,7 +182,7 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       expect([own?.level, shared?.level]).toEqual(['warn', 'ok']);
       expect(
         own?.alsoDoes
-          ?.split(/[:,] /)
+          ?.split(/,? /)
           .filter(word => word.startsWith('/'))
           .toSorted(),
       ).toEqual(all.map(at).toSorted());

@@ -105,6 +105,9 @@ const outermost = (paths: readonly string[]): string[] =>
 
 const closeWords = (paths: readonly string[]): string[] => ['chmod', 'o=', ...paths];
 
+const CLOSE_FOLDERS =
+  'Close the folders to other accounts. A log shipper then needs a permission: see .github/actions/deploy/docs/security.md';
+
 const factCommands = { open_folders: 'open_folders "$deploy_dir" $filled_folders' };
 
 export const OWN_FOLDERS_ARE_CLOSED: MachineCondition = conditionFromShellProbes({
@@ -122,10 +125,8 @@ export const OWN_FOLDERS_ARE_CLOSED: MachineCondition = conditionFromShellProbes
   fix: examined => {
     const paths = openFoldersOf(examined, 'ours') ?? [];
     return {
-      ...automaticFix('Close the folders to other accounts. A log shipper then needs an ACL: see security.md', [
-        runCommandChange(...closeWords(paths)),
-      ]),
-      alsoDoes: `These folders are closed, and no node restarts: ${paths.join(', ')}`,
+      ...automaticFix(CLOSE_FOLDERS, [runCommandChange(...closeWords(paths))]),
+      alsoDoes: `Without a restart, close ${paths.join(', ')}`,
     };
   },
 });
