@@ -1028,7 +1028,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     await s.run(activate('starrocks-be'));
     expect(readFileSync(kept, 'utf8')).toBe(`SECRET_A=one = $1 # \nSECRET_B=${hostile.replace('\n', '')}\n`);
     expect(statSync(kept).mode & 0o777).toBe(0o600);
-    expect(statSync(dirname(kept)).mode & 0o055).toBe(0o055);
+    expect(statSync(dirname(kept)).mode & 0o777).toBe(0o750);
     await s.run(activate('starrocks-fe'));
     expect(existsSync(join(m.host.deploy_dir, 'state/fe/secrets'))).toBe(false);
     await s.close();
