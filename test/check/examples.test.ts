@@ -8,9 +8,11 @@ import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { callsIn, codeOf, FIRST_EXAMPLE, sidesOf, withExample } from './examples.ts';
 import { pageTexts } from './readme-keys.ts';
 
-/** A YAML example is a workflow, a list of its steps, or a part of cluster.yaml. */
+/** A YAML example is a workflow, a list of its steps, a GitLab pipeline, or a part of cluster.yaml. */
 function yamlProblems(example: string): string[] {
   const value = parse(example);
+  // The story `other-ci` runs the pipeline.
+  if (value?.stages !== undefined) return [];
   const workflow = Array.isArray(value) ? { jobs: { example: { 'runs-on': 'any', steps: value } } } : value;
   if (workflow?.jobs !== undefined) {
     const file = { name: 'example.yml', content: stringify({ on: 'push', ...workflow }) };

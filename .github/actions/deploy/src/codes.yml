@@ -382,8 +382,8 @@ runs:
   about: "A deploy, a repair, a backup or a restore could not begin or finish."
   codes:
     E_APPROVAL:
-      means: "The input `approved` is not the output of a plan."
-      do: "Pass the output `approval` of the plan job, as the workflows do."
+      means: "The input `approved`, or the file after `--plan`, is not the output of a plan."
+      do: "Pass the output `approval` of the plan job, or save the output of `plan --json`."
     E_BACKUP:
       means: "A backup cannot be made or lacks something, or `backup` in `cluster.yaml` is missing or wrong."
       do: "See [backups](backup.md)."

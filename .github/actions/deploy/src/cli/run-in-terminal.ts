@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { readDeclaredName } from '#compiler/command/find-clusters.ts';
 import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
+import type { Approval } from '../planner/plan/approval.ts';
 import { createLiveProgressView, createLogProgressView, type ProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import { type RunReport, reportJson } from '../report/run-report.ts';
@@ -59,6 +60,16 @@ export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: R
       return report;
     }
   }
+}
+
+/** Runs a deploy that a person has approved earlier. It asks nothing, and takes no other steps. Returns the exit code. */
+export async function deployApprovedSteps(options: TerminalOptions, approval: Approval): Promise<number> {
+  nameSharedSecrets('deploy', options);
+  await warnIfGitIsMissing();
+
+  const report = await runWithProgress('deploy', options, encodeApproval(approval));
+  printReport(report, options);
+  return exitCodeOfReport(report);
 }
 
 export function printReport(report: RunReport, options: TerminalOptions): void {
@@ -226,7 +237,7 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
   };
 }
 
-export const exitCodeOfReport = ({ outcome }: RunReport): number =>
+export const exitCodeOfReport = ({ outcome }: Pick<RunReport, 'outcome'>): number =>
   isFailedOutcome(outcome) ? 1 : outcome === 'differs' ? 2 : 0;
 
 function progressView(colour: ColourMode): ProgressView {

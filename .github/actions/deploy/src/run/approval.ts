@@ -36,7 +36,7 @@ function unpack(text: string): unknown {
   }
 }
 
-const isApproval = (value: unknown): value is Approval =>
+export const isApproval = (value: unknown): value is Approval =>
   isRecord(value) &&
   value['format'] === 1 &&
   typeof value['tree'] === 'string' &&

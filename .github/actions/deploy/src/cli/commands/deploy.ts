@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { Option } from 'commander';
 import { compileWithBriefOutput } from '#compiler/command/compile-command.ts';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { mysqlCommand } from '#compiler/emit/mysql-command.ts';
@@ -24,12 +25,15 @@ import { askYesNo } from '../ask.ts';
 import { printNotice } from '../output.ts';
 import { prepareMachines } from '../prepare-machines.ts';
 import {
+  addMutatingCommandOptions,
   defineClusterCommand,
+  deployApprovedSteps,
   runClusterCommandInTerminal,
   runInputFromCliOptions,
   runWithProgress,
   type TerminalOptions,
 } from '../run-in-terminal.ts';
+import { readSavedPlan } from '../saved-plan.ts';
 import { trustHostKeys } from './trust.ts';
 
 export const PLAN_COMMAND = defineClusterCommand('plan', {
@@ -45,13 +49,29 @@ export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
         'shows the plan, asks, and [deploys](deploy.md) with a live view; `--hosts A,B` deploys some machines, and `--dry-run` changes nothing',
     },
   ],
+  declareOptions: command =>
+    addMutatingCommandOptions(command).addOption(
+      new Option('--plan <file>', 'take only the steps of this output of `plan --json`, and ask nothing').conflicts(
+        'dryRun',
+      ),
+    ),
   run: deploy,
 });
+
+interface DeployOptions extends TerminalOptions {
+  /** The file with the approved plan. */
+  readonly plan?: string;
+}
+
+async function deploy(options: DeployOptions): Promise<number> {
+  if (options.plan === undefined) return planAndDeploy(options);
+  return deployApprovedSteps(options, await readSavedPlan(options.plan, options.generated));
+}
 
 /** A commit that the person wants. It waits for the yes to the plan: a push would propose a declined change again. */
 type PendingCommit = () => Promise<void>;
 
-function deploy(options: TerminalOptions): Promise<number> {
+function planAndDeploy(options: TerminalOptions): Promise<number> {
   let pending: PendingCommit | null = null;
   return runClusterCommandInTerminal('deploy', options, {
     plan: async given => {

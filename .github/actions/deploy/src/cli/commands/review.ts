@@ -6,12 +6,13 @@ import { findPrivilegedChanges } from '../../features/install/privileged-changes
 import { DURING_UPDATE_VARIABLE } from '../../features/install/repository-update.ts';
 import { reviewChangesSinceCommit } from '../../remote/repository/compare-commits.ts';
 import { problemText } from '../../report/note-renderers.ts';
-import { privilegedChangesText } from '../../report/privileged-changes.ts';
+import { NO_PRIVILEGED_CHANGES, privilegedChangesText } from '../../report/privileged-changes.ts';
+import { outcomeOfReview, reviewJson } from '../../report/review-json.ts';
 import { renderReviewSummaryScreen } from '../../report/run-screen.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 import { printNotice } from '../output.ts';
-import { terminalColour } from '../run-in-terminal.ts';
+import { exitCodeOfReport, terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
@@ -27,7 +28,8 @@ export const REVIEW_COMMAND: CommandDefinition = {
       .option('--base <commit>', 'the commit whose generated/ the machines are assumed to run', 'HEAD')
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.cluster)
-      .option(...SHARED_OPTIONS.knownHosts),
+      .option(...SHARED_OPTIONS.knownHosts)
+      .option('--json', 'the whole review as JSON'),
   run: (options: ReviewOptions) => withoutOptimizer(() => reviewInTerminal(options)),
 };
 
@@ -36,13 +38,14 @@ interface ReviewOptions {
   readonly generated: string;
   readonly knownHosts: string;
   readonly base: string;
+  readonly json?: boolean;
 }
 
 /**
  * Prints what a deploy would do, assuming that the machines run what the commit `base` declares.
  * @returns the exit code: 0 if nothing would change, 1 if the deploy would be refused, 2 if something would change
  */
-async function reviewInTerminal({ base, cluster, generated, knownHosts }: ReviewOptions): Promise<number> {
+async function reviewInTerminal({ base, cluster, generated, knownHosts, json }: ReviewOptions): Promise<number> {
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
   // Another folder, named with --generated, may belong to another cluster file.
   const isOwnFolder = resolve(generated) === resolve(dirname(cluster), 'generated');
@@ -52,10 +55,15 @@ async function reviewInTerminal({ base, cluster, generated, knownHosts }: Review
     generatedFolder: generated,
     knownHostsFile: knownHosts,
   });
-  if (process.env[DURING_UPDATE_VARIABLE] === undefined)
-    process.stdout.write(privilegedChangesText(await findPrivilegedChanges(commit, null, process.env)));
-  process.stdout.write(renderReviewSummaryScreen(found, terminalColour()));
+  const isDuringUpdate = process.env[DURING_UPDATE_VARIABLE] !== undefined;
+  const privileged = isDuringUpdate ? NO_PRIVILEGED_CHANGES : await findPrivilegedChanges(commit, null, process.env);
+
+  process.stdout.write(
+    json === true
+      ? reviewJson(found, { base: commit, isStale: isStale || forgery !== null, privileged })
+      : privilegedChangesText(privileged) + renderReviewSummaryScreen(found, terminalColour()),
+  );
   if (forgery !== null) printNotice(problemText(forgery));
   else if (isStale) printNotice(`${generated}/ is not up to date with ${cluster}: run ${quoteCommand('compile')}.`);
-  return found.problems.length > 0 ? 1 : found.changesNothing ? 0 : 2;
+  return exitCodeOfReport({ outcome: outcomeOfReview(found) });
 }

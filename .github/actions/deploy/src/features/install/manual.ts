@@ -47,6 +47,7 @@ import monitoring from '../../../docs/monitoring.md';
 import newAddresses from '../../../docs/new-addresses.md';
 import notTested from '../../../docs/not-tested.md';
 import objectStorage from '../../../docs/object-storage.md';
+import otherCi from '../../../docs/other-ci.md';
 import passwords from '../../../docs/passwords.md';
 import prepareMachines from '../../../docs/prepare-machines.md';
 import pullRequests from '../../../docs/pull-requests.md';
@@ -123,6 +124,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'new-addresses.md': newAddresses,
   'not-tested.md': notTested,
   'object-storage.md': objectStorage,
+  'other-ci.md': otherCi,
   'passwords.md': passwords,
   'prepare-machines.md': prepareMachines,
   'pull-requests.md': pullRequests,
