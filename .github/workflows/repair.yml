@@ -3,7 +3,7 @@
 #
 # `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
 # starts without `approve`.
-# Last changed in starrocks-ha 0.10.0
+# Last changed in starrocks-ha 0.11.0
 name: repair
 run-name: ${{ inputs.dry-run && 'dry run of ' || '' }}${{ inputs.verb }} by @${{ github.actor }}
 on:
@@ -37,7 +37,7 @@ on:
         type: string
         default: ''
       what:
-        description: "what: For restore, all, a database, or a table such as sales.orders; a dry run without it lists the backups. For recover, accept-loss or empty."
+        description: "what: For restore, all, a database, or a table such as sales.orders; a dry run without it lists the backups. For recover, accept-loss or empty. For deploy, ignore-window or empty."
         type: string
         default: ''
       from:

@@ -198,6 +198,8 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly max_unavailable?: number;
   /** If false, a deploy stops rather than restart a node while StarRocks jobs are running. Absent otherwise. */
   readonly interrupt_jobs?: false;
+  /** As cluster.yaml has it; absent if a deploy may restart nodes at any time. */
+  readonly restart_window?: string;
   /** The change to `version` asks for no image of the metadata. Absent if it does. */
   readonly skip_metadata_image?: true;
   /** Names of the health checks whose warnings nobody is told; absent if there are none. */

@@ -16,6 +16,7 @@ const KEYS_WITHOUT_RESTART = {
     'allow_outage',
     'max_unavailable',
     'interrupt_jobs',
+    'restart_window',
     'skip_metadata_image',
     'accept_warnings',
     'timeouts',

@@ -63,6 +63,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
       max_unavailable: countOfBackends(cluster.max_unavailable, backends.length),
     }),
     ...(!cluster.interrupt_jobs && { interrupt_jobs: false as const }),
+    ...(cluster.restart_window !== null && { restart_window: cluster.restart_window }),
     ...(cluster.skip_metadata_image === cluster.version && { skip_metadata_image: true as const }),
     ...(cluster.accept_warnings.length > 0 && { accept_warnings: cluster.accept_warnings }),
     ...(Object.keys(cluster.variables).length > 0 && { variables: cluster.variables }),

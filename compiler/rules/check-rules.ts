@@ -19,6 +19,7 @@ import { checkMistypedAddresses } from './mistyped-addresses.ts';
 import { checkMonitoring } from './monitoring.ts';
 import { checkConfPorts, checkEphemeralPorts } from './ports.ts';
 import { checkProxy } from './proxy.ts';
+import { checkRestartWindow } from './restart-window.ts';
 import { checkConfSecrets, checkPassword } from './secret-variables.ts';
 import { checkSharedData } from './shared-data.ts';
 import { checkSsh } from './ssh.ts';
@@ -44,6 +45,7 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
   checkFollowerLocations,
   checkReplication,
   checkMaxUnavailable,
+  checkRestartWindow,
   checkSharedData,
   checkBackupSettings,
   checkBackupDatabases,

@@ -11,7 +11,7 @@ import { programOf } from '#deploy/cli/command-line.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
 
 /** The kinds that `clean-form.ts` and the rules read, without a list of forms. */
-const KINDS_WITH_OWN_READER = ['addresses', 'environment', 'files', 'host_key', 'options', 'variables'];
+const KINDS_WITH_OWN_READER = ['addresses', 'environment', 'files', 'host_key', 'options', 'variables', 'window'];
 
 function keysWithoutKind(reference: SchemaNode, path: string): string[] {
   const node = resolveSchemaRef(reference);

@@ -71,7 +71,7 @@ export class Project {
         watch(progress);
         onProgress(progress);
       };
-      return dispatchClusterCommand(this.#input(mode, input), { env: this.env, onProgress: both, signal });
+      return dispatchClusterCommand(this.input(mode, input), { env: this.env, onProgress: both, signal });
     });
   }
 
@@ -87,10 +87,11 @@ export class Project {
     onProgress: ProgressCallback = () => undefined,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<RunOptions> {
-    return prepareRun(this.#input(mode, input), this.env, onProgress, signal);
+    return prepareRun(this.input(mode, input), this.env, onProgress, signal);
   }
 
-  #input(mode: RunInput['mode'], input: Partial<ClusterCommandInput>): ClusterCommandInput {
+  /** Returns the input of a run from this clone. */
+  input(mode: RunInput['mode'], input: Partial<ClusterCommandInput> = {}): ClusterCommandInput {
     return {
       mode,
       generatedFolder: this.generated,

@@ -148,7 +148,7 @@ export class Repository {
       mkdirSync(this.#standIn(action), { recursive: true });
       writeFileSync(join(this.#standIn(action), 'action.yml'), text);
     }
-    writeFileSync(join(this.folder, 'drain.cjs'), DRAIN_NODE);
+    this.setClockAhead(0);
     writeFileSync(join(this.folder, 'drain.sh'), DRAIN_BASH + AWAIT_REVIEWER);
     this.setSecrets(secrets);
     if (start === 'init') this.#init();
@@ -183,6 +183,12 @@ export class Repository {
     cpSync(program()[0] ?? '', join(this.clone, '.github/actions/deploy/dist/index.cjs'));
     // Its machines do not exist, so a repository with this file must have no key.
     if (start !== 'without a cluster') this.compile(sampleClusterYaml());
+  }
+
+  /** Lets `Date.now()` of the next runs show a later time. */
+  setClockAhead(ms: number): void {
+    const clock = ms === 0 ? '' : `const { now } = Date;\nDate.now = () => now() + ${ms};\n`;
+    writeFileSync(join(this.folder, 'drain.cjs'), DRAIN_NODE + clock);
   }
 
   setSecrets(secrets: Readonly<Record<string, string>>): void {

@@ -165,6 +165,7 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
   ['an approval that counts for one attempt', 'backup.yml', "needs.approve.result != 'success' || ", ''],
   ['nothing but a look or a dry run without an approval', 'repair.yml', '          dry-run: true\n', ''],
   ['nothing but a look or a dry run without an approval', 'backup.yml', '[clusters, approve]', 'clusters'],
+  ['nothing but a look or a dry run without an approval', 'window.yml', '          only-waiting: true\n', ''],
   ['nothing but a look or a dry run without an approval', 'drift.yml', 'mode: drift', 'mode: deploy'],
   ['a deploy of what was approved', 'repair.yml', 'needs: [plan, approve]', 'needs: plan'],
   ['a deploy of what was approved', 'repair.yml', " || 'lost'", ''],

@@ -60,6 +60,8 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'repair.yml/approve': approval,
   'repair.yml/repair': { permissions: withRuns, environment: withSecrets, machines: true },
   'update.yml/update': { permissions: { contents: 'write', 'pull-requests': 'write' } },
+  'window.yml/clusters': { permissions: read },
+  'window.yml/window': { permissions: withRuns, environment: withSecrets, machines: true },
 };
 
 /** Events with their filters. The inputs of `repair.yml` and the schedule of `drift.yml` have their own rules. */
@@ -75,6 +77,7 @@ const EVENTS: Readonly<Record<string, Yaml>> = {
   'release.yml': { push: { tags: ['v*'] } },
   'repair.yml': { workflow_dispatch: 'any' },
   'update.yml': { schedule: 'any', workflow_dispatch: null },
+  'window.yml': { schedule: 'any' },
 };
 
 const ACTION = './.github/actions/deploy';
@@ -146,6 +149,7 @@ const GROUPS: Readonly<Record<string, Yaml>> = {
   'deploy-cluster.yml/deploy': { group: 'starrocks-deploy', 'cancel-in-progress': false },
   'drift.yml/drift': { group: 'starrocks-drift', 'cancel-in-progress': false },
   'update.yml/update': { group: 'starrocks-update', 'cancel-in-progress': false },
+  'window.yml/window': { group: 'starrocks-window', 'cancel-in-progress': false },
 };
 
 interface Context {
@@ -298,7 +302,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     oursOf(context)
       .filter(({ name }) => JOBS[name]?.machines === true)
       .filter(({ workflow, step }) => {
-        const from = /^(drift|backup)\.yml$/.test(workflow.file) ? 'matrix' : 'inputs';
+        const from = /^(drift|backup|window)\.yml$/.test(workflow.file) ? 'matrix' : 'inputs';
         return step.with?.['cluster-name'] !== `\${{ ${from}.cluster }}`;
       })
       .map(({ name }) => name),
@@ -348,6 +352,8 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'nothing but a look or a dry run without an approval': context =>
     oursOf(context)
       .filter(({ name, job }) => JOBS[name]?.machines === true && !needsOf(job).includes('approve'))
+      // Such a deploy is held to the approval that an earlier one has saved.
+      .filter(({ step }) => step.with?.['only-waiting'] !== true)
       .filter(({ step }) => {
         const verb = VERB_NAMES.find(one => one === step.with?.['mode']);
         return step.with?.['dry-run'] !== true && (verb === undefined || !isReadOnlyVerb(verb));
@@ -391,7 +397,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'a record of each run that was skipped for lack of a key': context =>
     oursOf(context)
       .filter(({ name, job, step }) => {
-        const skips = ['backup.yml/backup', 'deploy-cluster.yml/plan', 'drift.yml/drift'].includes(name);
+        const skips = ['backup.yml/backup', 'deploy-cluster.yml/plan', 'drift.yml/drift', 'window.yml/window'].includes(
+          name,
+        );
         const records = job.steps.some(
           one => one.name === 'Not set up yet' && one.if === `steps.${step.id}.outputs.not-set-up == 'true'`,
         );
@@ -433,7 +441,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
         const guarded = [job, ...needsOf(job).flatMap(id => workflow.jobs[id] ?? [])].some(one => one.if === MAIN);
         const checkout = job.steps.find(using('actions/checkout'))?.with;
         // Only the whole history proves that a deploy does not replace a newer commit, and shows what a push has touched.
-        const depth = /^(drift|backup)\.yml\/clusters$/.test(name) ? undefined : 0;
+        const depth = /^(drift|backup|window)\.yml\/clusters$/.test(name) ? undefined : 0;
         return !guarded || checkout?.['ref'] !== 'main' || checkout['fetch-depth'] !== depth;
       })
       .map(({ name }) => name),
@@ -471,7 +479,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   // Without them, the drift issue could not tell whether backups are late.
   'the keys of the bucket for whoever asks it': context =>
     oursOf(context)
-      .filter(({ name }) => JOBS[name]?.machines === true && !name.startsWith('deploy'))
+      .filter(({ name }) => JOBS[name]?.machines === true && !/^(deploy|window)/.test(name))
       .filter(
         ({ name, step }) =>
           !isDeepStrictEqual(step.env, { ...BUCKET_KEYS, ...(name.startsWith('repair.yml') && RESTORE_SOURCE) }),

@@ -39,6 +39,11 @@ describe('the secrets that the workflows must pass', () => {
     ]);
   });
 
+  it('include those of the scheduled run once the cluster has a restart window', () => {
+    const gaps = secretGapsOf({ ...withLogin, restart_window: '02:00-05:00 UTC' }, released);
+    expect(gaps.map(({ job }) => job)).toEqual(['deploy', 'repair', 'window']);
+  });
+
   it.each([
     ['the step', withStepKey('env: { REGISTRY_TOKEN: "${{ env.REGISTRY_TOKEN }}" }'), []],
     ['a variable of this cluster alone', withStepKey('env: { REGISTRY_TOKEN__ANALYTICS: "${{ secrets.A }}" }'), []],

@@ -68,7 +68,7 @@ inputs:
     required: false
     default: ""
   what:
-    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups. `recover`: `accept-loss`, or empty. `deploy`, `restart`, `start`, `backup`: `revert-secrets`, or empty"
+    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups. `recover`: `accept-loss`, or empty. `deploy`, `restart`, `start`, `backup`: `revert-secrets`, or empty. `deploy` also takes `ignore-window`"
     required: false
     default: ""
   from:
@@ -87,6 +87,10 @@ inputs:
     description: The output `approval` of the plan or dry run that was approved; empty to do whatever is found necessary
     required: false
     default: ""
+  only-waiting:
+    description: "`deploy`: take only the approved steps that wait for `restart_window`, and only while it is open"
+    required: false
+    default: "false"
   dry-run:
     description: Show what would be done and change nothing
     required: false
@@ -125,7 +129,7 @@ outputs:
   not-set-up:
     description: "`true` if `skip-until-set-up` has skipped the run"
   outcome:
-    description: "`converged`, `unchanged`, `changed`, `differs`, `draining`, `superseded`, `locked`, `refused` or `failed`"
+    description: "`converged`, `unchanged`, `changed`, `differs`, `draining`, `superseded`, `locked`, `idle`, `refused` or `failed`"
   host-outcomes:
     description: Outcome of each host, as a JSON object by address
   interruption:
@@ -138,6 +142,8 @@ outputs:
     description: "`clusters`: names of the folders in clusters/ as a JSON array, where an empty name is the cluster at the top"
   backed-up:
     description: "`clusters`: those of them whose cluster.yaml says where backups go"
+  in-window:
+    description: "`clusters`: those of them whose `restart_window` is open now"
 runs:
   using: node24
   main: dist/index.cjs

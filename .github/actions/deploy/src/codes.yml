@@ -141,6 +141,12 @@ plan:
     E_VERSION_PATH:
       means: "StarRocks cannot go directly from the running release to this one."
       do: "Write the release that the hint names."
+    E_WINDOW:
+      means: "A restart or a removal waits for the [restart window](windows.md), or for the end of a freeze."
+      do: "Wait, or deploy with `--ignore-window` and a reason."
+    E_WINDOW_MISSED:
+      means: "The window in which a step was due has closed, and the step is not done."
+      do: "Read the log of the [scheduled run](windows.md#the-scheduled-run)."
 
 machines:
   title: Machine codes

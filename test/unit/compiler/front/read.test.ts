@@ -67,6 +67,7 @@ describe('a minimal cluster.yaml with three addresses', () => {
       allow_outage: false,
       max_unavailable: null,
       interrupt_jobs: true,
+      restart_window: null,
       skip_metadata_image: null,
       variables: {},
       timeouts: {

@@ -74,6 +74,7 @@ describe('the JSON schema of cluster.yaml', () => {
       'allow_outage',
       'max_unavailable',
       'interrupt_jobs',
+      'restart_window',
       'skip_metadata_image',
       'accept_warnings',
       'variables',

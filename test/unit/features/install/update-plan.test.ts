@@ -34,7 +34,10 @@ describe.skipIf(!hasRelease('0.4.0'))('a workflow file that is still from an ear
   it('brings a new workflow along, which stays away if its owner deletes it later', () => {
     const all = { ...release, workflows: BUNDLED_WORKFLOWS };
     const written = (text: string) => [...planUpdate(all, all, new Map([[path, text]]), true).filesToWrite.keys()];
-    expect([written(earlier()), written(today)]).toEqual([['.github/workflows/compile.yml', path], []]);
+    expect([written(earlier()), written(today)]).toEqual([
+      ['.github/workflows/compile.yml', path, '.github/workflows/window.yml'],
+      [],
+    ]);
   });
 
   it('is not overwritten by `update` if its owner has changed it', () => {

@@ -28,6 +28,7 @@ import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { DRY_RUN_HEADING, NOTHING_CHANGED } from '../report/summary-opening.ts';
 import { failsWorkflowJob, hasChanges, isPlanRefused, runResultSentence } from '../report/verdict.ts';
+import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
 import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
 import { encodeApproval } from '../run/approval.ts';
 import { trackProgress } from '../run/track-progress.ts';
@@ -63,6 +64,7 @@ import {
 import { asksForApproval, purposeOfJob } from './job-purpose.ts';
 import { missingSetupSteps, notSetUpSummary, wasClusterSetUp } from './not-set-up.ts';
 import { adviseOnCluster } from './place.ts';
+import { isWindowOpen, limitToWaitingSteps, warnOfWindowSchedule } from './restart-window.ts';
 import { runReviewMode } from './review.ts';
 import { openSelfUpdatePullRequest, UpdateNotOfferedError } from './self-update.ts';
 
@@ -107,6 +109,7 @@ async function runMode(mode: string): Promise<void> {
   if (verb !== undefined || mode === 'check') {
     warnOfOutdatedWorkflows();
     warnOfCodeOwners(mode);
+    warnOfWindowSchedule();
   }
   const offline = MODES.get(mode);
   if (offline !== undefined) return offline();
@@ -117,7 +120,9 @@ async function runMode(mode: string): Promise<void> {
   const input = runInputFromActionInputs(verb);
   if (verb === 'restore' && input.what === '') return showBackups(input);
   if (asksForApproval(verb)) checkApprovalRequest(input, untrimmedInput('cluster-name'), process.env);
-  await runOnMachines(input.dryRun || isReadOnlyVerb(verb) ? input : await authorized(input));
+
+  const due = booleanInput('only-waiting') ? await limitToWaitingSteps(input) : input;
+  if (due !== null) await runOnMachines(due.dryRun || isReadOnlyVerb(verb) ? due : await authorized(due));
 }
 
 /** GitHub shows annotations on the summary page of the run. */
@@ -218,7 +223,7 @@ async function publish(report: RunReport, input: ClusterCommandInput): Promise<v
   const approval = isRequest ? approvalOfDryRun(report) : report.approval;
   setOutputs({
     report: await writeReportFiles(report, purpose),
-    changed: hasChanges(report),
+    changed: VERB_DESCRIPTIONS[report.mode].isPreview ? hasWorkToApprove(report) : hasChanges(report),
     'changed-hosts': JSON.stringify(changed.map(host => host.address)),
     'plan-digest': report.plan_digest ?? '',
     approval: approval === null ? '' : encodeApproval(approval),
@@ -229,7 +234,7 @@ async function publish(report: RunReport, input: ClusterCommandInput): Promise<v
   await appendJobSummary(jobSummary(report, JOB_SUMMARY_LIMIT, purpose));
   // A machine that does not answer must not keep the others from being repaired.
   if (isRequest ? isPlanRefused(report) : failsWorkflowJob(report)) failJob(runResultSentence(report));
-  if (VERB_DESCRIPTIONS[report.mode].watchesDrift) await keepDriftIssue(report);
+  if (VERB_DESCRIPTIONS[report.mode].watchesDrift) await keepDriftIssue(withoutChangesOnTime(report));
 }
 
 /**
@@ -252,7 +257,11 @@ async function outputTouchedClusters(): Promise<void> {
   const declared = repositoryClusters('.');
   const all = await clustersChangedSinceLastSuccess(declared, secretInput('github-token'), process.env);
   const names = (some: typeof all) => JSON.stringify(some.map(({ folderName }) => folderName ?? ''));
-  setOutputs({ clusters: names(all), 'backed-up': names(all.filter(hasBackupConfigured)) });
+  setOutputs({
+    clusters: names(all),
+    'backed-up': names(all.filter(hasBackupConfigured)),
+    'in-window': names(all.filter(isWindowOpen)),
+  });
   printToJobLog(all.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(all)}\n`);
   const unchanged = declared.filter(one => !all.includes(one));
   if (unchanged.length > 0)

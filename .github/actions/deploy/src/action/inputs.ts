@@ -86,6 +86,7 @@ export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
     restoreSource: stepInput('from'),
     what: stepInput('what'),
     ...(mode !== 'restore' && stepInput('what') === 'revert-secrets' && { what: '', revertsSecrets: true }),
+    ...(mode !== 'restore' && stepInput('what') === 'ignore-window' && { what: '', windowUse: 'ignore' }),
     ...(mode === 'recover' && recoveryInputs()),
     getNewPassword: async () => ({ envName: null, value: secretInput('starrocks-password-new') }),
   };

@@ -3,7 +3,7 @@ import { isReadOnlyVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import type { ClusterCommandInput } from '../features/dispatch.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { JobPurpose } from '../report/summary-opening.ts';
-import { hasChanges } from '../report/verdict.ts';
+import { hasWorkToApprove } from '../report/window-waits.ts';
 import { verbInputsOf } from '../run/prepare-run.ts';
 import { approvalRequestLines } from './approval-request.ts';
 import { booleanInput } from './job.ts';
@@ -18,7 +18,7 @@ export function purposeOfJob(input: ClusterCommandInput, report: RunReport): Job
   if (VERB_DESCRIPTIONS[mode].isPreview) {
     // The workflow `deploy` goes on by itself after its plan.
     const isBeforeDeploy = process.env['GITHUB_WORKFLOW_REF']?.includes('/deploy.yml@') === true;
-    if (isBeforeDeploy && hasChanges(report)) return { kind: 'approval', request: [] };
+    if (isBeforeDeploy && hasWorkToApprove(report)) return { kind: 'approval', request: [] };
     return { kind: 'dry-run', realRun: ['deploy', ...argumentsOfInput(input)] };
   }
 
@@ -28,11 +28,18 @@ export function purposeOfJob(input: ClusterCommandInput, report: RunReport): Job
 
 /** Returns the arguments of the command that has the same inputs. */
 function argumentsOfInput(input: ClusterCommandInput): string[] {
-  const { what, 'accept-loss': acceptLoss, 'revert-secrets': revertSecrets, ...options } = verbInputsOf(input);
+  const {
+    what,
+    'accept-loss': acceptLoss,
+    'revert-secrets': revertSecrets,
+    'ignore-window': ignoreWindow,
+    ...options
+  } = verbInputsOf(input);
   return [
     ...Object.entries(options).flatMap(([name, value]) => (value === '' ? [] : [`--${name}=${value}`])),
     ...(acceptLoss === '' ? [] : ['--accept-loss']),
     ...(revertSecrets === '' ? [] : ['--revert-secrets']),
+    ...(ignoreWindow === '' ? [] : ['--ignore-window']),
     ...(what === '' ? [] : ['--', what]),
   ];
 }

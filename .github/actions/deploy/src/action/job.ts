@@ -35,6 +35,7 @@ export const INPUT_KINDS = {
   databases: 'databases',
   reason: 'text',
   approved: 'text',
+  'only-waiting': 'truth',
   'dry-run': 'truth',
   'for-approval': 'truth',
   'skip-until-set-up': 'truth',

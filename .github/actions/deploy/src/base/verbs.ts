@@ -63,7 +63,8 @@ export type VerbInput =
   | 'databases'
   | 'lost'
   | 'accept-loss'
-  | 'revert-secrets';
+  | 'revert-secrets'
+  | 'ignore-window';
 
 const WITH_SECRETS = ['hosts', 'service', 'revert-secrets'] as const;
 
@@ -88,7 +89,7 @@ const DESCRIPTIONS = {
     startsServices: true,
     deploysFiles: true,
     appliesWholeClusterYaml: true,
-    inputs: WITH_SECRETS,
+    inputs: [...WITH_SECRETS, 'ignore-window'],
     summary: 'deploy generated/ to the machines, and verify the result',
     confirmationQuestion: 'Do this?',
   },

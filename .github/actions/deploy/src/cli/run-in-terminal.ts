@@ -2,13 +2,13 @@ import { type Command, Option } from 'commander';
 import { readDeclaredName } from '#compiler/command/find-clusters.ts';
 import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
-import type { Approval } from '../planner/plan/approval.ts';
 import { createLiveProgressView, createLogProgressView, type ProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
-import { type RunReport, reportJson } from '../report/run-report.ts';
+import { type RunOutcome, type RunReport, reportJson } from '../report/run-report.ts';
 import { confirmationQuestion, renderRunSummaryScreen, withoutWarningsOfPlan } from '../report/run-screen.ts';
 import { type ColourMode, wrapText } from '../report/terminal-text.ts';
-import { hasChanges, isFailedOutcome, isPlanRefused } from '../report/verdict.ts';
+import { isFailedOutcome, isPlanRefused } from '../report/verdict.ts';
+import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
 import { encodeApproval } from '../run/approval.ts';
 import { requireReasonIfManualRun } from '../run/prepare-run.ts';
 import { trackProgress } from '../run/track-progress.ts';
@@ -63,11 +63,11 @@ export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: R
 }
 
 /** Runs a deploy that a person has approved earlier. It asks nothing, and takes no other steps. Returns the exit code. */
-export async function deployApprovedSteps(options: TerminalOptions, approval: Approval): Promise<number> {
+export async function deployApprovedSteps(options: TerminalOptions, encodedApproval: string): Promise<number> {
   nameSharedSecrets('deploy', options);
   await warnIfGitIsMissing();
 
-  const report = await runWithProgress('deploy', options, encodeApproval(approval));
+  const report = await runWithProgress('deploy', options, encodedApproval);
   printReport(report, options);
   return exitCodeOfReport(report);
 }
@@ -79,7 +79,8 @@ export function printReport(report: RunReport, options: TerminalOptions): void {
 /** Prompts for `--reason` if the command needs one and none was given. The run's audit record stores the reason. */
 async function withReason(mode: Verb, options: TerminalOptions): Promise<TerminalOptions> {
   const { reason = '', dryRun, yes } = options;
-  const isMissing = VERB_DESCRIPTIONS[mode].needsReason === true && reason.trim() === '';
+  const isMissing =
+    (VERB_DESCRIPTIONS[mode].needsReason === true || options.ignoreWindow === true) && reason.trim() === '';
   if (!isMissing || dryRun === true || yes === true || !canPromptUser()) return options;
   const typed = await askLine('Why? The record of the run keeps the reason: ', '--reason TEXT');
   return typed ? { ...options, reason: typed } : options;
@@ -114,7 +115,7 @@ async function consent(mode: Verb, options: TerminalOptions, { plan, afterConsen
   const shownPlan = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
   const refused = isPlanRefused(shownPlan);
   // With nothing to do, no question is needed: the run only verifies the cluster.
-  if (!refused && shownPlan.waves.length === 0 && !hasChanges(shownPlan)) {
+  if (!refused && shownPlan.waves.length === 0 && !hasWorkToApprove(shownPlan)) {
     await afterConsent?.();
     return { isGiven: true, shownPlan };
   }
@@ -152,6 +153,9 @@ export interface TerminalOptions {
   readonly lost?: string;
   readonly acceptLoss?: boolean;
   readonly revertSecrets?: boolean;
+  /** For `deploy`: override the restart window, or take only the steps that wait for it. */
+  readonly ignoreWindow?: boolean;
+  readonly onlyWaiting?: boolean;
   /** Print the full report, instead of a summary that fits on one screen. */
   readonly details?: boolean;
   /** Like `details`, and also prints every column of SHOW FRONTENDS and SHOW BACKENDS. */
@@ -225,6 +229,8 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
     lostHosts: options.lost ?? '',
     acceptsLoss: options.acceptLoss === true,
     revertsSecrets: options.revertSecrets === true,
+    ...(options.ignoreWindow === true && { windowUse: 'ignore' }),
+    ...(options.onlyWaiting === true && { windowUse: 'only-waiting' }),
     databaseNames: options.databases ?? '',
     restoreSource: options.from ?? '',
     what: options.what ?? '',
@@ -237,8 +243,10 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
   };
 }
 
-export const exitCodeOfReport = ({ outcome }: Pick<RunReport, 'outcome'>): number =>
+export const exitCodeOfOutcome = (outcome: RunOutcome): number =>
   isFailedOutcome(outcome) ? 1 : outcome === 'differs' ? 2 : 0;
+
+export const exitCodeOfReport = (report: RunReport): number => exitCodeOfOutcome(withoutChangesOnTime(report).outcome);
 
 function progressView(colour: ColourMode): ProgressView {
   const { stderr } = process;

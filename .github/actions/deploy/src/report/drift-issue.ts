@@ -23,6 +23,7 @@ import type { RunReport } from './run-report.ts';
 import { repairStep } from './summary-opening.ts';
 import { ownFindings } from './unfinished-notes.ts';
 import { driftResultSentence } from './verdict.ts';
+import { hasUnscheduledSteps } from './window-waits.ts';
 
 export const driftIssueHtmlMarker = (cluster: string): string => htmlCommentMarker('drift', cluster);
 
@@ -204,7 +205,7 @@ export function driftIssue(
       report.advice.length === 0 ? [] : [...report.advice.map(advice => adviceAsMarkdown(advice)), ''],
     ),
     allOrNothingPageSection(1, [
-      ...(report.steps.length > 0 ? [] : ['A deploy alone fixes none of this.']),
+      ...(isFixedByDeploy(report) ? [] : ['A deploy alone fixes none of this.']),
       'Each check updates this issue, and closes it when nothing differs and no health check warns.',
       '',
       `<sub>Checked at ${escapeMarkdown(now.slice(0, 16).replace('T', ' '))} UTC${report.commit === null ? '' : `, commit ${escapeMarkdown(report.commit.slice(0, 12))}`}${report.run === null ? '' : `, run ${workflowRunLink(report.run)}`}.</sub>`,
@@ -226,10 +227,12 @@ function issueTitle({ cluster, outcome, assessment }: RunReport): string {
 /** GitHub refuses a title of more than 256 characters. */
 const MAX_TITLE_LENGTH = 200;
 
+const isFixedByDeploy = (report: RunReport): boolean => report.steps.length > 0 || hasUnscheduledSteps(report);
+
 /** Returns the one step with which a person should begin, as markdown. */
 export function driftNextStep(report: RunReport): string {
   const isDiagnosed = report.diagnoses.length > 0;
-  if (!isDiagnosed && report.steps.length > 0) return `To deploy the difference, run ${formAsMarkdown(['deploy'])}.`;
+  if (!isDiagnosed && isFixedByDeploy(report)) return `To deploy the difference, run ${formAsMarkdown(['deploy'])}.`;
   return repairStep(report) || `For the likely cause, run ${formAsMarkdown(['diagnose'])}.`;
 }
 

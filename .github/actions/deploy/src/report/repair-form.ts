@@ -28,6 +28,7 @@ const OPTIONS = {
   lost: { type: 'string' },
   'accept-loss': { type: 'boolean' },
   'revert-secrets': { type: 'boolean' },
+  'ignore-window': { type: 'boolean' },
   list: { type: 'boolean' },
   cluster: { type: 'string' },
   reason: { type: 'string' },
@@ -49,7 +50,7 @@ export function formInputsOf([name = '', ...args]: readonly string[], clusterFol
   const verb = listsBackups ? 'restore' : name.replace(/^status$/, 'verify');
   if (!FORM_VERBS.includes(verb) || positionals.length > (verb === 'restore' ? 1 : 0)) return null;
 
-  const flag = (['accept-loss', 'revert-secrets'] as const).find(option => values[option] === true);
+  const flag = (['accept-loss', 'revert-secrets', 'ignore-window'] as const).find(option => values[option] === true);
   const { hosts = values.lost, service, from, databases, before } = values;
   const fields = {
     verb,

@@ -19,6 +19,7 @@ import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
 import { RunningJobWaiter } from './waits.ts';
+import { requestAtEachWave } from './window-clock.ts';
 
 interface ApplyResult extends ConvergeResult {
   readonly postponed: NonNullable<ConvergeResult['postponed']>;
@@ -87,6 +88,7 @@ export async function applyPlan(
     onProgress,
     signal,
     waitBeforeSteps,
+    currentRequest: requestAtEachWave(options),
     tabletDetails,
   });
 

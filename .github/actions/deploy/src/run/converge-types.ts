@@ -1,7 +1,7 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
 import type { Approval } from '../planner/plan/approval.ts';
-import type { ClusterView } from '../planner/world/cluster-view.ts';
+import type { ClusterView, RunRequest } from '../planner/world/cluster-view.ts';
 import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import type { Step } from '../planner/world/step.ts';
@@ -79,6 +79,8 @@ export interface ConvergeOptions {
    * whether it has waited, or a problem if the steps must not start.
    */
   readonly waitBeforeSteps?: (steps: readonly Step[], view: ClusterView) => Promise<boolean | Problem>;
+  /** Returns the request for the next decision, which changes when the restart window closes. */
+  readonly currentRequest?: () => RunRequest;
   /** Adds details about unhealthy tablets to progress messages and problems. */
   readonly tabletDetails?: {
     describe(world: World): string;

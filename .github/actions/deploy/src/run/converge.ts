@@ -126,7 +126,7 @@ class ConvergeLoop {
     const view = buildView({
       desired: this.#desired,
       world: this.#world,
-      request: this.#request,
+      request: this.#options.currentRequest?.() ?? this.#request,
       progress: this.#progress,
     });
     const decision = decideNext(view);

@@ -25,7 +25,7 @@ import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
 import { decodeApproval } from './approval.ts';
 import { selectHostsByAddress } from './chosen-hosts.ts';
 import type { ProgressCallback } from './converge-types.ts';
-import type { RunOptions } from './run-state.ts';
+import type { RunOptions, WindowUse } from './run-state.ts';
 import { rejectInputsNotTaken } from './verb-inputs.ts';
 
 /** The inputs of a run, from command-line options or from a workflow step, before they are validated. */
@@ -64,6 +64,8 @@ export interface RunInput {
   readonly acceptsLoss?: boolean;
   /** Give the cluster the secrets of this run even if an earlier run has replaced them. */
   readonly revertsSecrets?: boolean;
+  /** Only for `deploy`. */
+  readonly windowUse?: WindowUse;
   /** `backup` and `restore`: names, separated by commas or blanks; '' or absent for the choice of cluster.yaml. */
   readonly databaseNames?: string;
   /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
@@ -102,7 +104,7 @@ export async function prepareRun(
   return {
     mode: input.mode,
     desired,
-    warnings,
+    warnings: [...warnings, ...ignoredWindowWarnings(input, desired.cluster)],
     provenance: await readProvenance(cloneFolder, env, configPaths),
     generatedFolder: input.generatedFolder,
     cloneFolder,
@@ -111,6 +113,7 @@ export async function prepareRun(
     approval: decodeApproval(input.encodedApproval),
     reason: requireReasonIfManualRun(input, env),
     ...(input.authorization !== undefined && { authorization: input.authorization }),
+    ...(input.windowUse !== undefined && { windowUse: input.windowUse }),
     dryRun: input.dryRun,
     checkWrites: input.checkWrites,
     sshOptions: {
@@ -139,6 +142,12 @@ export async function prepareRun(
   };
 }
 
+/** The approver reads this, and the record of the run keeps it. */
+const ignoredWindowWarnings = ({ windowUse }: RunInput, { restart_window }: ClusterJson): string[] =>
+  windowUse === 'ignore' && restart_window !== undefined
+    ? [`This deploy ignores restart_window: ${restart_window}.`]
+    : [];
+
 /** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
 export const prepareRunWithoutSql = (input: RunInput, env: ProcessEnvironment): Promise<RunOptions> =>
   prepareRun({ ...input, starrocksPassword: '' }, env, () => undefined, new AbortController().signal);
@@ -154,6 +163,7 @@ export const verbInputsOf = (input: RunInput): Readonly<Record<VerbInput, string
   lost: input.lostHosts ?? '',
   'accept-loss': input.acceptsLoss === true ? 'yes' : '',
   'revert-secrets': input.revertsSecrets === true ? 'yes' : '',
+  'ignore-window': input.windowUse === 'ignore' ? 'yes' : '',
 });
 
 /** @throws DeployError E_INPUT for an input that the verb does not take */
@@ -252,7 +262,7 @@ function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
 
 /** Returns the reason for this run; null if it needs none. @throws DeployError E_NO_REASON */
 export function requireReasonIfManualRun(
-  { mode, reason, dryRun, encodedApproval }: RunInput,
+  { mode, reason, dryRun, encodedApproval, windowUse }: RunInput,
   env: ProcessEnvironment,
 ): string | null {
   const givenReason = reason.trim();
@@ -264,7 +274,7 @@ export function requireReasonIfManualRun(
     VERB_DESCRIPTIONS[mode].appliesWholeClusterYaml &&
     encodedApproval === '' &&
     env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
-  const needsReason = isManualDeploy || VERB_DESCRIPTIONS[mode].needsReason;
+  const needsReason = isManualDeploy || windowUse === 'ignore' || VERB_DESCRIPTIONS[mode].needsReason;
   if (dryRun || !needsReason) return null;
 
   throw new DeployError({

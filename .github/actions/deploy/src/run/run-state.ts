@@ -18,6 +18,9 @@ import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts'
 import type { ClusterMachinesOptions } from './cluster-machines.ts';
 import type { ProgressCallback, StepRecord } from './converge-types.ts';
 
+/** How a deploy departs from the usual with `restart_window`: a person overrides it, or a schedule takes the steps that wait. */
+export type WindowUse = 'ignore' | 'only-waiting';
+
 export interface RunOptions extends ClusterMachinesOptions {
   readonly mode: Verb;
   /** The path of the generated/ folder, which holds the compiled cluster.yaml. */
@@ -32,6 +35,7 @@ export interface RunOptions extends ClusterMachinesOptions {
   /** The steps that this run may do; null allows every step that is necessary. */
   readonly approval: Approval | null;
   readonly reason: string | null;
+  readonly windowUse?: WindowUse;
   /** In a workflow: who started the run, and who approved it. */
   readonly authorization?: string;
   readonly dryRun: boolean;
@@ -63,6 +67,8 @@ export interface RunState {
   problems: readonly Problem[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
   postponed: readonly PostponedChange[];
+  /** The steps that the run leaves for the restart window; absent if there are none. */
+  approvalForWindow?: Approval;
   findings: readonly Deviation[];
   diagnoses: readonly Diagnosis[];
   logs: readonly FetchedLog[];

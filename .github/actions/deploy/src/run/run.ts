@@ -62,6 +62,8 @@ import {
   unreachedMachineProblems,
   withAdviceForGoneMachine,
 } from './unreached-problems.ts';
+import { withWindowDecided } from './window-clock.ts';
+import { settleRestartWindow, withApprovalForWindow } from './window-steps.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (
@@ -70,7 +72,8 @@ type CheckBackups = (
 ) => Promise<Pick<RunState, 'advice' | 'findings' | 'backups'>>;
 
 interface Run {
-  readonly options: RunOptions;
+  /** `makePlan` adds whether the restart window is closed. */
+  options: RunOptions;
   readonly machines: ClusterMachines;
   readonly clients: SimulatedClients;
   readonly state: RunState;
@@ -90,7 +93,8 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
   const machines = new ClusterMachines(options);
   const clients: SimulatedClients = {};
   const state = newRunState();
-  const report = () => redactData(buildRunReport(options, machines, state), options.secrets);
+  const report = () =>
+    redactData(withApprovalForWindow(buildRunReport(options, machines, state), state), options.secrets);
   const addProblem = (problem: Problem) => updateRunState(state, { problems: [problem] });
   const run: Run = { options, machines, clients, state, report, checkBackups };
 
@@ -98,6 +102,7 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
     await awaitWithCancellationDeadline(options.signal, carryOut(run), CANCELLED_DURING_WAIT_PROBLEM, addProblem);
     await endOpenRun(run, 'early');
 
+    await catchDeployError(settleRestartWindow({ options, machines, state }), addProblem);
     Object.assign(state, await withAdviceForShallowClone(options, state));
     Object.assign(state, withUnfinishedWork(options, state, machines.lockedHosts));
     updateRunState(state, await stopSimulatedClients(options, clients, state.problems.length > 0));
@@ -150,7 +155,8 @@ async function showStatus(run: Run, observed: World): Promise<void> {
   const world = await askRunningNodes(run, observed);
 
   updateRunState(state, { problems: otherClusterProblems(cluster, world) });
-  if (!isLocked(world)) updateRunState(state, planUndeployedChanges(cluster, world, options.request, state.problems));
+  const { request } = withWindowDecided(options, world);
+  if (!isLocked(world)) updateRunState(state, planUndeployedChanges(cluster, world, request, state.problems));
   updateRunState(state, { secrets: await compareSecrets(options, run.machines, world, { waves: [] }) });
 
   await verifyClusterAndBackups(run, state.plan?.waves.flatMap(wave => wave.steps) ?? []);
@@ -263,8 +269,10 @@ async function askRunningNodes({ options, machines, state }: Run, observed: Worl
 
 /** Returns the plan, and the world for which it was made. */
 async function makePlan(run: Run, observed: World): Promise<{ readonly world: World; readonly plan: Plan }> {
+  let world = compareConfWhenAdopting(run.options, await askRunningNodes(run, observed));
+  run.options = withWindowDecided(run.options, world);
+
   const { options, machines, state } = run;
-  let world = compareConfWhenAdopting(options, await askRunningNodes(run, observed));
   let plan = await checkLastDeployAndPlan(options, world);
 
   // Only a plan that stops nodes pays for the listing of pipes and materialized views.

@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import { runCompilerCommand, writeFileAtomically } from '#compiler/command/command-io.ts';
 import { type CompileOptions, compileOrWatch } from '#compiler/command/compile-command.ts';
 import { repositoryRootOf } from '#compiler/command/find-clusters.ts';
+import { DURING_UPDATE_VARIABLE } from '../../features/install/repository-update.ts';
+import { readScheduleGap, WINDOW_WORKFLOW_PATH } from '../../features/install/window-schedule.ts';
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../../remote/repository/code-owners.ts';
 import { mistakesInOperators, OPERATORS_FILE, readOperators } from '../../remote/repository/operators.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -22,8 +24,26 @@ export const COMPILE_COMMAND: CommandDefinition = {
       .option('--check', 'write nothing; show what is stale, exit 2 when something is')
       .option('--json', 'diagnostics as JSON')
       .option('--watch', 'compile again whenever the cluster file is saved'),
-  run: (options: CompileOptions) => compileOrWatch(options) || runCompilerCommand(() => compileCodeOwners(options)),
+  run: (options: CompileOptions) => compileOrWatch(options) || runCompilerCommand(() => compileGitHubFiles(options)),
 };
+
+function compileGitHubFiles(options: CompileOptions): number {
+  compileWindowSchedule(options);
+  return compileCodeOwners(options);
+}
+
+/** Keeps the times of the workflow `window` in step with the clusters. A repository without it may have a timer instead. */
+function compileWindowSchedule({ cluster, check }: CompileOptions): void {
+  // A workflow may have started this, and GitHub refuses its push if that changes a workflow.
+  if (process.env[DURING_UPDATE_VARIABLE] !== undefined) return;
+
+  const top = repositoryRootOf(cluster);
+  const gap = readScheduleGap(top);
+  if (gap?.text == null) return;
+
+  if (check !== true) writeFileAtomically(join(top, WINDOW_WORKFLOW_PATH), gap.text);
+  printNotice(check === true ? `warning: ${gap.sentence}` : `${WINDOW_WORKFLOW_PATH} has new times. Commit it too.`);
+}
 
 /** Keeps CODEOWNERS in step with the operators. @returns the exit code: 2 if `--check` finds its block stale */
 function compileCodeOwners({ cluster, check }: CompileOptions): number {

@@ -19,10 +19,12 @@ import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import { isPlanRefused } from '../../report/verdict.ts';
+import { encodeApproval } from '../../run/approval.ts';
 import { MachineExaminer } from '../../run/machine-examiner.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
+import { findScheduledWork } from '../../run/scheduled-deploy.ts';
 import { askYesNo } from '../ask.ts';
-import { printNotice } from '../output.ts';
+import { printLine, printNotice } from '../output.ts';
 import { prepareMachines } from '../prepare-machines.ts';
 import {
   addMutatingCommandOptions,
@@ -50,11 +52,19 @@ export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
     },
   ],
   declareOptions: command =>
-    addMutatingCommandOptions(command).addOption(
-      new Option('--plan <file>', 'take only the steps of this output of `plan --json`, and ask nothing').conflicts(
-        'dryRun',
+    addMutatingCommandOptions(command)
+      .addOption(
+        new Option('--plan <file>', 'take only the steps of this output of `plan --json`, and ask nothing').conflicts(
+          'dryRun',
+        ),
+      )
+      .option('--ignore-window', 'restart and remove nodes now, whatever restart_window says; needs --reason')
+      .addOption(
+        new Option(
+          '--only-waiting',
+          'for a timer: take the approved steps that wait for restart_window, if it is open',
+        ).conflicts(['plan', 'ignoreWindow', 'hosts', 'service', 'revertSecrets', 'reason']),
       ),
-    ),
   run: deploy,
 });
 
@@ -64,8 +74,20 @@ interface DeployOptions extends TerminalOptions {
 }
 
 async function deploy(options: DeployOptions): Promise<number> {
+  if (options.onlyWaiting === true) return deployWaitingSteps(options);
   if (options.plan === undefined) return planAndDeploy(options);
-  return deployApprovedSteps(options, await readSavedPlan(options.plan, options.generated));
+  return deployApprovedSteps(options, encodeApproval(await readSavedPlan(options.plan, options.generated)));
+}
+
+async function deployWaitingSteps(options: TerminalOptions): Promise<number> {
+  const work = await findScheduledWork(await runInputFromCliOptions('deploy', options), process.env);
+  if (work.kind === 'deploy')
+    return deployApprovedSteps({ ...options, reason: work.input.reason }, work.input.encodedApproval);
+
+  const { cluster, message } = work;
+  const report = { format: 1, mode: 'deploy', cluster, outcome: 'idle', headline: message };
+  printLine(options.json === true ? JSON.stringify(report, null, 2) : message);
+  return 0;
 }
 
 /** A commit that the person wants. It waits for the yes to the plan: a push would propose a declined change again. */

@@ -12,7 +12,7 @@ import { renderReviewSummaryScreen } from '../../report/run-screen.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 import { printNotice } from '../output.ts';
-import { exitCodeOfReport, terminalColour } from '../run-in-terminal.ts';
+import { exitCodeOfOutcome, terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
@@ -65,5 +65,5 @@ async function reviewInTerminal({ base, cluster, generated, knownHosts, json }: 
   );
   if (forgery !== null) printNotice(problemText(forgery));
   else if (isStale) printNotice(`${generated}/ is not up to date with ${cluster}: run ${quoteCommand('compile')}.`);
-  return exitCodeOfReport({ outcome: outcomeOfReview(found) });
+  return exitCodeOfOutcome(outcomeOfReview(found));
 }

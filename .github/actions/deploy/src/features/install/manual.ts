@@ -70,6 +70,7 @@ import update from '../../../docs/update.md';
 import upgrade from '../../../docs/upgrade.md';
 import values from '../../../docs/values.md';
 import virtualIp from '../../../docs/virtual-ip.md';
+import windows from '../../../docs/windows.md';
 import index from '../../../README.md';
 import type { ProgramRelease } from './release.ts';
 
@@ -147,6 +148,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'upgrade.md': upgrade,
   'virtual-ip.md': virtualIp,
   'values.md': values,
+  'windows.md': windows,
 };
 
 /** The text of each page of the manual, by its path in the repository. */

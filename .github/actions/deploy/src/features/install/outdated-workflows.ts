@@ -4,6 +4,7 @@ import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { ACTION_IN_WORKFLOWS, BUNDLED_WORKFLOWS } from './program-files.ts';
 import { isNewerProgramVersion } from './program-version.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
+import type { ProgramRelease, TextsByPath } from './release.ts';
 
 /** Returns the version in which a workflow last changed. Its line survives the edits of users; before 0.6.0 there was none. */
 export const versionOfWorkflow = (text: string): string =>
@@ -15,12 +16,25 @@ const usesOurAction = (text: string): boolean => text.includes(ACTION_IN_WORKFLO
 export const isWorkflowOutdated = (text: string, current: string): boolean =>
   usesOurAction(text) && isNewerProgramVersion(versionOfWorkflow(current), versionOfWorkflow(text));
 
-const ADDED_IN: Readonly<Record<string, string>> = { '.github/workflows/compile.yml': '0.6.0' };
+const ADDED_IN: Readonly<Record<string, string>> = {
+  '.github/workflows/compile.yml': '0.6.0',
+  '.github/workflows/window.yml': '0.11.0',
+};
 
-/** Whether a missing workflow has yet to arrive, and was not deleted. @param others the workflows that are there */
-export function isWorkflowNewerThan(path: string, others: readonly string[]): boolean {
-  const [added, ours] = [ADDED_IN[path], others.filter(usesOurAction)];
-  return added !== undefined && ours.some(text => isNewerProgramVersion(added, versionOfWorkflow(text)));
+/**
+ * Whether a missing workflow has yet to arrive, and was not deleted: another one is still older than it, although that
+ * one has changed since.
+ * @param there the files of the repository
+ */
+export function isWorkflowNewerThan(path: string, released: ProgramRelease['workflows'], there: TextsByPath): boolean {
+  const added = ADDED_IN[path];
+  if (added === undefined) return false;
+
+  const isOlder = (text: string): boolean => isNewerProgramVersion(added, versionOfWorkflow(text));
+  return Object.entries(released).some(([otherPath, current]) => {
+    const own = there.get(otherPath) ?? '';
+    return usesOurAction(own) && isOlder(own) && !isOlder(current);
+  });
 }
 
 /** Returns the file names of the repository's workflows that are older than this program. */

@@ -9,6 +9,7 @@ import driftWorkflow from '../../../../../workflows/drift.yml';
 import pullRequestWorkflow from '../../../../../workflows/pull-request.yml';
 import repairWorkflow from '../../../../../workflows/repair.yml';
 import updateWorkflow from '../../../../../workflows/update.yml';
+import windowWorkflow from '../../../../../workflows/window.yml';
 import actionYml from '../../../action.yml';
 import changelog from '../../../CHANGELOG.md';
 import { VERSION } from '../../base/version.ts';
@@ -33,6 +34,7 @@ export const BUNDLED_WORKFLOWS: ProgramRelease['workflows'] = {
   '.github/workflows/pull-request.yml': pullRequestWorkflow,
   '.github/workflows/repair.yml': repairWorkflow,
   '.github/workflows/update.yml': updateWorkflow,
+  '.github/workflows/window.yml': windowWorkflow,
 };
 
 /**

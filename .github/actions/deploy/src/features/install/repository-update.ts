@@ -23,6 +23,7 @@ import type { ProgramRelease, TextsByPath } from './release.ts';
 import { runningProgramPath } from './running-program.ts';
 import { unsealProgram } from './sealed-program.ts';
 import { isAsReleased } from './template.ts';
+import { withScheduleOfCopy } from './window-schedule.ts';
 import { withoutRaisedPins, withRaisedPins } from './workflow-pins.ts';
 import { withAddedSecrets, withoutAddedSecrets } from './workflow-secrets.ts';
 
@@ -230,13 +231,13 @@ export function planUpdate(
 ): UpdatePlan {
   const filesToWrite = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
   const manualWorkflowChanges: ManualWorkflowChange[] = [];
-  const workflows = Object.keys(next.workflows).flatMap(path => there.get(path) ?? []);
   for (const [path, released] of Object.entries(next.workflows)) {
     const own = there.get(path) ?? '';
-    const [from, to] = [old.workflows[path] ?? '', withRaisedPins(released, own)];
+    const from = withScheduleOfCopy(path, old.workflows[path] ?? '', own);
+    const to = withScheduleOfCopy(path, withRaisedPins(released, own), own);
     const text = withoutAddedSecrets(own, to);
     // The weekly pull request cannot write workflows, so they may be older than the program.
-    const isNew = !there.has(path) && isWorkflowNewerThan(path, workflows);
+    const isNew = !there.has(path) && isWorkflowNewerThan(path, next.workflows, there);
     const oldText = isNew || isAsReleased(path, withoutRaisedPins(text, from)) ? text : withRaisedPins(from, own);
     // The program no longer has the text that the user has edited, so show all that differs.
     if (oldText === to && isWorkflowOutdated(text, to))

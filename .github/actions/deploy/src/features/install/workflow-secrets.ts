@@ -97,6 +97,9 @@ const usualSecretOf = (variable: string, cluster: ClusterJson): string =>
   variable === cluster.password_env ? PASSWORD_SECRET : variable;
 
 function missingVariablesOf(cluster: ClusterJson, step: ActionStep, wantedBy = secretVariablesNeededBy): Variables {
+  // Without a window, that step never runs.
+  if (String(step.inputs['only-waiting']) === 'true' && cluster.restart_window === undefined) return {};
+
   const [given, dryRun] = [String(step.inputs['mode']), String(step.inputs['dry-run']) === 'true'];
   // An expression can be any verb.
   const verbs = VERB_NAMES.filter(verb => verb === given || given.includes('${{'));

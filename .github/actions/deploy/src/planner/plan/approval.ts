@@ -132,20 +132,20 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
   ...LOAD_ACTIONS,
 ]);
 
+export const needsApproval = ({ action }: Step): boolean => !AUXILIARY_ACTIONS.has(action);
+
 const stepsOf = (waves: Waves['waves']): Step[] => waves.flatMap(wave => [...wave.steps]);
 
 /** The steps in the form of an approval, sorted and without duplicates: the same steps always give the same digest. */
 function toApprovedSteps(desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
   const hostsByAddress = new Map(desired.hosts.map(host => [host.address, host]));
 
-  const approvedSteps = steps
-    .filter(step => !AUXILIARY_ACTIONS.has(step.action))
-    .map((step): ApprovedStep => {
-      const host = step.host === null ? undefined : hostsByAddress.get(step.host);
-      const service = host && allServicesOf(host).find(({ name }) => name === step.service);
-      const digest = service?.digest ?? host?.digest ?? null;
-      return { host: step.host, service: step.service, action: step.action, digest, outage: step.outage };
-    });
+  const approvedSteps = steps.filter(needsApproval).map((step): ApprovedStep => {
+    const host = step.host === null ? undefined : hostsByAddress.get(step.host);
+    const service = host && allServicesOf(host).find(({ name }) => name === step.service);
+    const digest = service?.digest ?? host?.digest ?? null;
+    return { host: step.host, service: step.service, action: step.action, digest, outage: step.outage };
+  });
 
   const sortedByKey = approvedSteps
     .map(step => [approvalKey(step), step] as const)

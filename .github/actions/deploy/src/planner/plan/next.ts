@@ -104,6 +104,7 @@ import {
   upgradeStrandedFollowersRule,
 } from '../rules/releases/upgrade.ts';
 import { unblacklistAfterFailureRule, unblacklistHealthyBackendsRule } from '../rules/restarts/blacklist.ts';
+import { postponeUntilWindowRule } from '../rules/restarts/restart-window.ts';
 import {
   drainBackendsBlockingRestartsRule,
   restartFrontendsBeforeRemovingOneRule,
@@ -288,6 +289,7 @@ const ROLL_OUT: readonly Rule[] = [
   drainBackendsBlockingRestartsRule,
   copyBackendDataRule,
   rollingRestartRule,
+  postponeUntilWindowRule,
   replaceFilesWithoutRestartRule,
   saveFrontendPeerListsRule,
   claimFoldersRule,

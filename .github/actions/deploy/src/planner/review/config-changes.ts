@@ -121,6 +121,7 @@ const ofCluster = ({
   allow_outage,
   max_unavailable,
   interrupt_jobs,
+  restart_window,
   skip_metadata_image,
   version,
   accept_warnings,
@@ -133,6 +134,7 @@ const ofCluster = ({
   allow_outage: String(allow_outage),
   max_unavailable: String(max_unavailable ?? NONE),
   interrupt_jobs: String(interrupt_jobs !== false),
+  restart_window: restart_window ?? NONE,
   skip_metadata_image: skip_metadata_image ? version : NONE,
   accept_warnings: accept_warnings?.join(', ') ?? NONE,
   'starrocks.user': user ?? ROOT_USER,
@@ -177,6 +179,10 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
     newValue === 'true'
       ? 'allow_outage is switched on: a deploy then runs steps that make the cluster unavailable, instead of refusing them.'
       : null,
+  restart_window: ({ oldValue }) =>
+    oldValue === NONE
+      ? null
+      : 'restart_window changes: restarts that still wait follow the new value, and may begin at once.',
   skip_metadata_image: ({ newValue }) =>
     newValue === NONE
       ? null

@@ -32,6 +32,7 @@ import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { otherLeaderWarning } from './other-leader.ts';
 import { removedDisksWarning, withRemovedDisksEmpty } from './removed-disks.ts';
 import { unknownSeriesWarning } from './unknown-release.ts';
+import { restartWindowNotice } from './window-notice.ts';
 
 /** The healthy cluster that `base` declares, with the founding FE as leader. */
 function healthyWorldOf(base: ClusterJson): World {
@@ -213,6 +214,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
     timeline: planTimeline(plan.waves),
     dangers: [
       ...trust,
+      ...(problems.length === 0 ? restartWindowNotice(head, world) : []),
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),

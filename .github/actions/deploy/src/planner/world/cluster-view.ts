@@ -33,6 +33,8 @@ export interface RunRequest {
   readonly intent: PlannerIntent;
   /** Nodes that the planner leaves out because a guard refuses them, by `address/service`. */
   readonly skippedNodes?: readonly string[];
+  /** Only for a deploy: it may neither restart nor remove a node that works. */
+  readonly isWindowClosed?: boolean;
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
   readonly commandBeforeReboot?: string;
   /** The person wants the secrets of this run even if an earlier run has replaced them. */

@@ -31,6 +31,7 @@ import type { PlannerDecision, Step } from '../../world/step.ts';
 import { pendingVersionChange } from '../releases/release-turns.ts';
 import { nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';
 import { describeDataMoves } from '../restarts/restart-reasons.ts';
+import { waitsForWindow } from '../restarts/restart-window.ts';
 import { postponeChanges, runStepsDecisionOrNull } from '../rule.ts';
 import { nodeStep } from '../step-builders.ts';
 import { waitUntil } from '../wait-limit.ts';
@@ -48,6 +49,7 @@ export function copyBackendDataRule(view: ClusterView): PlannerDecision | null {
     node =>
       needsNewContainerDefinition(node) &&
       !nodesWhoseRestartCausesOutage(view).has(node) &&
+      !waitsForWindow(view, node) &&
       pendingDataMoves(node.service, node.machine).length > 0,
   );
   if (moving.length === 0 || pendingVersionChange(view) !== null) return null;

@@ -37,6 +37,7 @@ import { whileBlacklisted } from '../restarts/blacklist.ts';
 import { runningLeader } from '../restarts/leader-first.ts';
 import { OUTAGE_ADVICE, OUTAGE_WITHOUT_MAJORITY } from '../restarts/outage.ts';
 import { frontendStopOrder } from '../restarts/restart-strategies.ts';
+import { waitsForWindow } from '../restarts/restart-window.ts';
 import { postponeChanges, runStepsDecisionOrNull } from '../rule.ts';
 import {
   asideMetadataOperation,
@@ -68,7 +69,7 @@ const awaitsSuccessor = (view: ClusterView): boolean =>
 export function removeFrontendsRule(view: ClusterView): PlannerDecision | null {
   if (awaitsSuccessor(view)) return null;
 
-  const leaving = view.leavingFrontends.filter(isChosenMember);
+  const leaving = view.leavingFrontends.filter(node => isChosenMember(node) && !waitsForWindow(view, node));
   const deadFirst = (a: FeNode, b: FeNode) => Number(isDownOrDead(b)) - Number(isDownOrDead(a));
   const [next] = leaving.toSorted((a, b) => deadFirst(a, b) || frontendStopOrder(view, a) - frontendStopOrder(view, b));
   if (next === undefined) return null;
@@ -245,7 +246,7 @@ export const drainBackendsRule = (view: ClusterView): PlannerDecision | null =>
 
 function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
   const hasTabletsToMove = (node: BeNode) => !isComputeNode(node) && node.row?.system_decommissioned === false;
-  const due = nodes.filter(node => isChosenMember(node) && hasTabletsToMove(node));
+  const due = nodes.filter(node => isChosenMember(node) && hasTabletsToMove(node) && !waitsForWindow(view, node));
   if (due.length === 0) return null;
 
   const replicaProblems = due.flatMap(node => tableReplicasProblem(view, node) ?? []);
@@ -295,9 +296,10 @@ const removeBackendStep = (node: BeNode, reason: string, stop: readonly Operatio
   nodeStep(node, 'remove', reason, [...stop, dropBackendOperation(node)], [drainedGate(node)]);
 
 function removeDrainedBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
-  const drained = nodes.filter(node => isChosenMember(node) && whyGateFails(drainedGate(node), view) === null);
+  const due = nodes.filter(node => isChosenMember(node) && !waitsForWindow(view, node));
+  const drained = due.filter(node => whyGateFails(drainedGate(node), view) === null);
   if (drained.length === 0) {
-    const needed = nodes.filter(node => isChosenMember(node) && isComputeNode(node));
+    const needed = due.filter(isComputeNode);
     return waitOrPostponeNodes(view, needed, node => whyGateFails(drainedGate(node), view) ?? '', 'removed');
   }
 
@@ -394,7 +396,9 @@ export function awaitBackendsDrained(view: ClusterView, draining: readonly BeNod
  * than its metadata has (seen on a real FE). One FE changes at a time, future followers first and the leader last.
  */
 export function changeFrontendRolesRule(view: ClusterView): PlannerDecision | null {
-  const changing = view.frontends.filter(node => isSelectedAndReachable(node) && frontendRoleDiffers(node));
+  const changing = view.frontends.filter(
+    node => isSelectedAndReachable(node) && frontendRoleDiffers(node) && !waitsForWindow(view, node),
+  );
   const downFirst = (a: FeNode, b: FeNode) => Number(isDown(b)) - Number(isDown(a));
   const [next] = changing.toSorted((a, b) => downFirst(a, b) || roleChangeOrder(view, a) - roleChangeOrder(view, b));
   if (next === undefined) return null;

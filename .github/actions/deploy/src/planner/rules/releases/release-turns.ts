@@ -8,6 +8,7 @@ import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';
+import { mustReleaseChangeWait } from '../restarts/restart-window.ts';
 
 /* Upgrades change BEs first, and downgrades change FEs first (StarRocks' documentation). */
 
@@ -67,7 +68,8 @@ export const outageOfReleaseChange = memoize((view: ClusterView): ForbiddenOutag
 });
 
 /** One forbidden outage postpones the whole change, because a cluster must not stay between two releases. */
-export const isReleaseChangePostponed = (view: ClusterView): boolean => outageOfReleaseChange(view) !== null;
+export const isReleaseChangePostponed = (view: ClusterView): boolean =>
+  outageOfReleaseChange(view) !== null || (pendingVersionChange(view) !== null && mustReleaseChangeWait(view));
 
 /** During a release change, the turn of a node says whether it may get the declared release now. */
 type Turn =

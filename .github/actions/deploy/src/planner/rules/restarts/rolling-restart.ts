@@ -31,6 +31,7 @@ import { prependBlacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
 import { type RestartStrategy, restartStep, restartWithSameDefinition } from './restart-strategies.ts';
+import { waitsForWindow } from './restart-window.ts';
 
 /**
  * Does pending FE restarts before an FE is removed, if the quorum needs that FE during the restarts. It does while
@@ -147,7 +148,8 @@ export function restartNextBackends(
   strategy: RestartStrategy,
 ): PlannerDecision | null {
   const withoutOutage = backends.filter(node => !nodesWhoseRestartCausesOutage(view).has(node));
-  const restartable = withoutOutage.filter(node => whyNodeCouldNotStartAgain(view, node) === null);
+  const permitted = withoutOutage.filter(node => !waitsForWindow(view, node));
+  const restartable = permitted.filter(node => whyNodeCouldNotStartAgain(view, node) === null);
   const storageNodes = restartable.filter(node => !isComputeNode(node));
   const computeNodes = restartable.filter(isComputeNode);
 
@@ -155,7 +157,7 @@ export function restartNextBackends(
     [
       () => restartWidestWave(view, storageNodes, strategy),
       () => restartWidestWave(view, computeNodes, strategy),
-      () => postponeIfCouldNotStartAgain(view, withoutOutage),
+      () => postponeIfCouldNotStartAgain(view, permitted),
       postponeRestartsCausingOutage(backends),
     ],
     view,
@@ -224,7 +226,9 @@ function restartNextFrontend(
   frontends: readonly FeNode[],
   strategy: RestartStrategy,
 ): PlannerDecision | null {
-  const permitted = frontends.filter(node => !nodesWhoseRestartCausesOutage(view).has(node));
+  const permitted = frontends.filter(
+    node => !nodesWhoseRestartCausesOutage(view).has(node) && !waitsForWindow(view, node),
+  );
   const inOrder = permitted.toSorted((a, b) => frontendRestartOrder(view, a) - frontendRestartOrder(view, b));
   // While the release changes, the leader must not restart before the others.
   const candidates = pendingVersionChange(view) === null ? inOrder : inOrder.slice(0, 1);

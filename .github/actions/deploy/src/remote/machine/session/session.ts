@@ -155,14 +155,14 @@ export async function openMachineSession(
   };
   return {
     lock: async () => {
-      const asked = new Date();
-      const owner: LockOwner = { ...context.lockOwner, since: asked.toISOString() };
+      const asked = Date.now();
+      const owner: LockOwner = { ...context.lockOwner, since: new Date(asked).toISOString() };
       const { exitCode, output } = await ask(
         { operationName: 'lock', args: [JSON.stringify(owner)] },
         'the lock was taken',
         query,
       );
-      if (exitCode === 0) return { locked: true, machine: parse(output, asked.getTime()) };
+      if (exitCode === 0) return { locked: true, machine: parse(output, asked) };
       if (exitCode === 75) return { locked: false, owner: ownerOf(output.toString()) };
       throw operationError(host, 'lock', say(output));
     },

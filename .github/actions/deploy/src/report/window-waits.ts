@@ -1,0 +1,33 @@
+/** What a report says of the changes that wait for the restart window. */
+import type { Problem } from '../base/error.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import { isWaitForWindow } from '../planner/plan/window-plan.ts';
+import { isBackupDeviation } from '../planner/verify/backups.ts';
+import type { RunReport } from './run-report.ts';
+import { hasChanges } from './verdict.ts';
+
+/** An entry of a report's `waiting`. */
+export interface WindowWait extends Problem {
+  /** When the window opens, in ISO 8601; absent during a freeze. */
+  readonly due?: string;
+}
+
+/** Whether a deploy of this plan needs a person's consent: it changes something, or leaves steps to a scheduled run. */
+export const hasWorkToApprove = (plan: RunReport): boolean =>
+  hasChanges(plan) || (plan.waiting ?? []).some((change: WindowWait) => change.due !== undefined);
+
+/** Returns a drift check without the changes whose window is still to come, because they need nobody's attention. */
+export function withoutChangesOnTime(report: RunReport): RunReport {
+  const { mode, waiting = [], steps, problems, findings } = report;
+  if (!VERB_DESCRIPTIONS[mode].watchesDrift || !waiting.some(isWaitForWindow)) return report;
+
+  const others = waiting.filter(change => !isWaitForWindow(change));
+  const stillDiffers =
+    others.length + steps.length + problems.length > 0 ||
+    findings.some(finding => finding.severity === 'error' || isBackupDeviation(finding));
+  return { ...report, waiting: others, outcome: stillDiffers ? report.outcome : 'converged' };
+}
+
+/** Whether a drift check has found steps that no scheduled run is about to take. */
+export const hasUnscheduledSteps = ({ waiting = [] }: RunReport): boolean =>
+  waiting.some(({ code }) => code === 'E_NOT_APPROVED' || code === 'E_WINDOW_MISSED');

@@ -1,0 +1,194 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, it, vi } from 'vitest';
+import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
+import type { RunReport } from '#deploy/report/run-report.ts';
+import { encodeApproval } from '#deploy/run/approval.ts';
+import type { ProgressCallback } from '#deploy/run/converge-types.ts';
+import { findScheduledWork } from '#deploy/run/scheduled-deploy.ts';
+import * as windowClock from '#deploy/run/window-clock.ts';
+import { manualPage, shBlock } from '../check/examples.ts';
+import { codesOf, laterOf, problemsOf } from './cluster.ts';
+import { clusterInSandbox } from './cluster-in-sandbox.ts';
+import { typeInTerminal } from './manual-terminal.ts';
+
+/* The clock of the runs is set to noon or to the night. Each test continues from the one before. */
+
+const cluster = await clusterInSandbox({ version: '3.3.18', env: { STANDIN_SPEED: '4' } });
+const { project } = cluster;
+
+const HOUR_MS = 3_600_000;
+const realNow = Date.now;
+/** The story's noon is the real time, and its window opens 12 hours later for three hours. */
+const opensAtMs = Math.floor(realNow() / 60_000) * 60_000 + 12 * HOUR_MS;
+const closesAtMs = opensAtMs + 3 * HOUR_MS;
+const WINDOW = `${[opensAtMs, closesAtMs].map(ms => new Date(ms).toISOString().slice(11, 16)).join('-')} UTC`;
+
+function setClock(timeMs: number): void {
+  const aheadMs = timeMs - realNow();
+  vi.spyOn(Date, 'now').mockImplementation(() => realNow() + aheadMs);
+}
+
+afterEach(() => void vi.restoreAllMocks());
+
+const declare = (zone: string, more: object = {}): void =>
+  cluster.declare({ defaults: { be_env: { ZONE: zone } }, more: { restart_window: WINDOW, ...more } });
+
+const waitingOn = (code: string, ...hosts: number[]) => hosts.map(index => `${code} ${cluster.host(index).address}`);
+const restartCount = ({ steps }: RunReport): number =>
+  steps.filter(({ title, outcome }) => /^(restart|upgrade) /.test(title) && outcome === 'done').length;
+
+/** Does what `deploy --only-waiting` does, in this process, whose clock is set. Returns the message of an idle run. */
+async function scheduledRun(onProgress?: ProgressCallback): Promise<RunReport | string> {
+  const work = await findScheduledWork(project.input('deploy'), {});
+  if (work.kind === 'idle') return work.message;
+  return project.run('deploy', { ...work.input, windowUse: 'only-waiting' }, onProgress);
+}
+
+async function scheduledDeploy(onProgress?: ProgressCallback): Promise<RunReport> {
+  const report = await scheduledRun(onProgress);
+  if (typeof report === 'string') throw new Error(report);
+  return report;
+}
+
+/** Only the window sees this jump of the clock, because a run would take every heartbeat for hours old. */
+function closeWindowAtFirstNode(): ProgressCallback {
+  let isClosed = false;
+  const { requestAtEachWave } = windowClock;
+  vi.spyOn(windowClock, 'requestAtEachWave').mockImplementationOnce(options =>
+    requestAtEachWave(options, () => (isClosed ? closesAtMs : Date.now())),
+  );
+  return ({ activity }) => {
+    isClosed ||= /^(restart|upgrade) starrocks/.test(activity ?? '');
+  };
+}
+
+function paste(commands: string, exitCode: number): Promise<string> {
+  const HOME = join(project.folder, '.git', 'home');
+  mkdirSync(HOME, { recursive: true });
+  writeFileSync(join(HOME, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
+  const { privateKey } = project.input('deploy').credentials as { readonly privateKey: string };
+  return typeInTerminal(commands, { cwd: project.folder, env: { HOME, SSH_PRIVATE_KEY: privateKey }, exitCode });
+}
+
+it('at noon, a deploy sets a variable and leaves the restarts, which are no drift', async () => {
+  declare('a');
+  await cluster.deploy();
+  declare('b', { variables: { query_timeout: 501 } });
+  const before = await cluster.containers();
+
+  const report = await cluster.deploy();
+
+  expect([report.outcome, laterOf(report)]).toEqual(['differs', waitingOn('E_WINDOW', 0, 1, 2)]);
+  expect(report.waiting?.[0]).toMatchObject({ due: new Date(opensAtMs).toISOString() });
+  expect(report.steps).toContainEqual(
+    expect.objectContaining({ reason: expect.stringContaining('501'), outcome: 'done' }),
+  );
+  expect([await cluster.touchedSince(before), exitCodeOfReport(await cluster.run('drift'))]).toEqual([[], 0]);
+});
+
+it("the manual's timer has nothing to do at noon", async () => {
+  const command = shBlock('windows.md', '--only-waiting');
+  expect(manualPage('schedules.md')).toContain(command.replace('starrocks-ha', 'index.cjs'));
+  expect(await paste(command, 0)).toContain('the restart window is closed');
+});
+
+it('a rollout that cannot end in the window does not begin, and has then missed it', async () => {
+  setClock(closesAtMs - 60_000);
+  const report = await scheduledDeploy();
+  expect([restartCount(report), laterOf(report)]).toEqual([0, waitingOn('E_WINDOW', 0, 1, 2)]);
+
+  setClock(closesAtMs);
+  const drift = await cluster.run('drift');
+  expect([exitCodeOfReport(drift), laterOf(drift)]).toEqual([2, waitingOn('E_WINDOW_MISSED', 0, 1, 2)]);
+});
+
+it('restarts pause between two nodes when the window closes, and end in the next window', async () => {
+  setClock(opensAtMs);
+  const paused = await scheduledDeploy(closeWindowAtFirstNode());
+  expect(problemsOf(paused)).toEqual([]);
+  expect([paused.outcome, restartCount(paused), laterOf(paused).length]).toEqual(['differs', 1, 2]);
+
+  setClock(closesAtMs);
+  expect(exitCodeOfReport(await cluster.run('drift'))).toBe(0);
+
+  setClock(opensAtMs + 24 * HOUR_MS);
+  const rest = await scheduledDeploy();
+  expect([rest.outcome, restartCount(rest)]).toEqual(['changed', 2]);
+  expect(await scheduledRun()).toContain('no approved step waits');
+});
+
+it('a deploy that is held to a plan leaves no other steps for the night', async () => {
+  declare('c');
+  const { approval } = await cluster.run('plan');
+  if (approval === null) throw new Error('the plan has no approval');
+
+  const narrowed = await cluster.run('deploy', {
+    encodedApproval: encodeApproval({ ...approval, steps: approval.steps.slice(1) }),
+  });
+  expect(codesOf(narrowed)).toEqual(['E_NOT_APPROVED']);
+  expect(laterOf(await cluster.run('drift'))).toEqual(waitingOn('E_NOT_APPROVED', 0, 1, 2));
+
+  expect(codesOf(await cluster.run('deploy', { encodedApproval: encodeApproval(approval) }))).toEqual([]);
+});
+
+it('the night takes no step that has become necessary since the approval', async () => {
+  await cluster.host(1).run('docker stop starrocks-fe');
+  setClock(opensAtMs);
+
+  const report = await scheduledDeploy();
+
+  expect([codesOf(report), restartCount(report)]).toEqual([['E_NOT_APPROVED'], 0]);
+  await cluster.run('start', { reason: 'a test' });
+  await cluster.settles();
+});
+
+it('a change that is reverted and merged again needs a new approval', async () => {
+  declare('b');
+  declare('c');
+  setClock(opensAtMs);
+  expect(await scheduledRun()).toContain('approved for another commit');
+});
+
+it('a person overrides the window, but only with a reason', async () => {
+  expect(await paste('starrocks-ha deploy --ignore-window --yes', 1)).toContain('E_NO_REASON');
+  const before = await cluster.containers();
+
+  await paste(shBlock('windows.md', '--ignore-window'), 0);
+
+  expect(await cluster.touchedSince(before)).toHaveLength(3);
+  expect(await paste('starrocks-ha history --details', 0)).toMatch(/the fix cannot wait.*ignores restart_window/s);
+});
+
+it('a rollout that fails at night is not tried again, and its repair at noon does not wait', async () => {
+  const be_conf = { be_service_threads: 65, datacache_disk_high_level: 1.5 };
+  cluster.declare({ defaults: { be_env: { ZONE: 'c' }, be_conf }, more: { restart_window: WINDOW } });
+  expect(await paste('starrocks-ha deploy', 2)).toContain('Do this?');
+
+  setClock(opensAtMs);
+  expect(codesOf(await scheduledDeploy())).toEqual(['E_NOT_READY']);
+  expect(await scheduledRun()).toContain('no approved step waits');
+
+  setClock(realNow());
+  declare('c');
+  expect((await cluster.deploy()).outcome).toBe('changed');
+});
+
+it('an upgrade waits at noon, and is finished at night although the window closes', async () => {
+  cluster.declare({ version: '3.3.19', defaults: { be_env: { ZONE: 'c' } }, more: { restart_window: WINDOW } });
+  const noon = await cluster.deploy();
+  expect([noon.outcome, restartCount(noon), exitCodeOfReport(await cluster.run('drift'))]).toEqual(['differs', 0, 0]);
+
+  setClock(opensAtMs);
+  const night = await scheduledDeploy(closeWindowAtFirstNode());
+  expect([night.outcome, codesOf(night), restartCount(night)]).toEqual(['changed', [], 6]);
+});
+
+it('a restart by hand does not wait', async () => {
+  const report = await cluster.run('restart', {
+    reason: 'a test',
+    hosts: [cluster.host(2).address],
+    service: 'starrocks-be',
+  });
+  expect([report.outcome, restartCount(report)]).toEqual(['changed', 1]);
+});
