@@ -75,7 +75,7 @@ jobs:
           node-version: '20'
           package-manager-cache: false
       - run: bash .ci/make-room
-      - run: sudo apt-get update && sudo apt-get install -y busybox haproxy keepalived maven nftables openssh-server
+      - run: sudo apt-get update && sudo apt-get install -y acl busybox haproxy keepalived maven nftables openssh-server
       - run: npm ci
       - run: sudo env "PATH=$PATH" npm run test:real -- --release "$RELEASE" --next "$NEXT" --shard "$SHARD" --report report
         # Less than the job has, so that the next step still runs.

@@ -826,8 +826,8 @@ warnings:
       means: "There are more replicas than machines with a BE, and each replica needs its own machine."
       do: "Lower `default_replication_num`, or add hosts."
     W_SHARED_DATA:
-      means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty."
-      do: "Write `cn: none`, or `cn: true` to keep the compute node. Simplify the path only before the first deploy: a running cluster must keep its location."
+      means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty. Or the endpoint has no scheme, which means plain HTTP."
+      do: "Write `cn: none`, or `cn: true` to keep the compute node. Begin the endpoint with `https://` or `http://`. Simplify the path only before the first deploy: a running cluster must keep its location."
     W_STORAGE_CAPACITY:
       means: "StarRocks ignores `capacity`, and uses the whole disk."
       do: "See [that key](keys-nodes.md) for other limits."

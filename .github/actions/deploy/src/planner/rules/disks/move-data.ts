@@ -264,7 +264,7 @@ function whyDataCannotMove(
       service.kind === 'fe' ? 'folders: { fe_meta: /disk/meta }' : 'be: { storage: [{ path: /disk/be }] }';
     return {
       reason: 'deploy_dir has changed',
-      advice: way`${revertKey('deploy_dir', 'put the old deploy_dir back')}. To move only the data, name its new folder at ${host.address}: \`${example}\`.`,
+      advice: way`${revertKey('deploy_dir', 'put the old deploy_dir back')}. To move only the data, name its new folder at ${host.address}: \`${example}\`. To move all of it, stop the nodes with the old deploy_dir, move that folder yourself, and then deploy the new one.`,
     };
   }
 
