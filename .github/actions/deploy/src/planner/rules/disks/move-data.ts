@@ -1,4 +1,5 @@
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { type Advice, anyOf, DEPLOY, revertKey, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import { backendDataBytes } from '../../world/byte-sizes.ts';
 import {
@@ -264,7 +265,7 @@ function whyDataCannotMove(
       service.kind === 'fe' ? 'folders: { fe_meta: /disk/meta }' : 'be: { storage: [{ path: /disk/be }] }';
     return {
       reason: 'deploy_dir has changed',
-      advice: way`${revertKey('deploy_dir', 'put the old deploy_dir back')}. To move only the data, name its new folder at ${host.address}: \`${example}\`. To move all of it, stop the nodes with the old deploy_dir, move that folder yourself, and then deploy the new one.`,
+      advice: way`${revertKey('deploy_dir', 'put the old deploy_dir back')}. To move the whole folder, then run ${quoteCommand('stop --hosts', host.address)}, move it with \`mv\`, and deploy the new deploy_dir. To move only the data, name its new folder at ${host.address}: \`${example}\`.`,
     };
   }
 
