@@ -60,6 +60,7 @@ import restarts from '../../../docs/restarts.md';
 import restore from '../../../docs/restore.md';
 import runners from '../../../docs/runners.md';
 import schedules from '../../../docs/schedules.md';
+import security from '../../../docs/security.md';
 import settings from '../../../docs/settings.md';
 import severalClusters from '../../../docs/several-clusters.md';
 import sizing from '../../../docs/sizing.md';
@@ -138,6 +139,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'restore.md': restore,
   'runners.md': runners,
   'schedules.md': schedules,
+  'security.md': security,
   'settings.md': settings,
   'several-clusters.md': severalClusters,
   'sizing.md': sizing,
