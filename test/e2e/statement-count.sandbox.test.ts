@@ -3,6 +3,7 @@ import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import type { ObservationScope } from '#deploy/run/converge-types.ts';
 import { auditedStatements, statementsByFrequency } from './audit-log.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
+import { epilogue } from './epilogue.ts';
 
 const cluster = await clusterInSandbox({ version: '4.1.8' });
 
@@ -10,6 +11,7 @@ it('an observation during an upgrade sends 14 statements, and a poll at most 5',
   cluster.declare({ version: '4.1.8' });
   await cluster.deploy();
   cluster.declare({ version: '4.1.9' });
+  onTestFinished(() => cluster.declare({ version: '4.1.8' }));
   const machines = new ClusterMachines(await cluster.project.prepare('deploy'));
   onTestFinished(() => machines.close());
   const world = await machines.connect();
@@ -31,3 +33,5 @@ it('an observation during an upgrade sends 14 statements, and a poll at most 5',
   expect(await statementsOf({ machines: [], probedHosts, poll: ['rows'] })).toEqual(rows);
   expect(await statementsOf({ machines: [], probedHosts, poll: [] })).toEqual([]);
 });
+
+epilogue(() => cluster);
