@@ -120,7 +120,9 @@ const CAUSES: readonly Rule[] = [
   rule('no FE leads', just({ kind: 'no-leader' })),
   rule('the FEs have no quorum', just({ kind: 'no-quorum' })),
   rule('replicas are missing|\\d+ tablets? (?:is|are) unhealthy', just({ kind: 'replicas-missing' })),
-  rule('no FE shows a leader|no FE was reached|the health check [\\w-]+ fails|the tablets could not be read'),
+  rule(
+    'no FE shows a leader|no FE was reached|this run ended before it could look again|the health check [\\w-]+ fails|the tablets could not be read',
+  ),
 ];
 
 const because = ({ cause = '' }: Groups): Meaning[] =>
@@ -155,6 +157,10 @@ const OPENING: readonly Rule[] = [
   ]),
   rule(`It is not known whether ${CLUSTER} takes reads and writes: (?<cause>.*)`, groups => [
     ...both('flaky'),
+    ...because(groups),
+  ]),
+  rule(`${CLUSTER} may fail reads(?: of ${TABLES})?: (?<cause>.*)`, groups => [
+    clients('reads', 'flaky', groups['tables']),
     ...because(groups),
   ]),
   rule('INSERTs and loads fail', just(clients('writes', 'fails', undefined))),
@@ -249,7 +255,7 @@ const here = (noun: NodeNoun, state: NodeWord, count: number, host = ''): Meanin
 
 const FE_CELLS = (host: string): Rule[] => [
   rule('leader', just({ kind: 'leads', host })),
-  rule('follower|observer|full|failing|slow|unused', just(here('FE', 'answer', 1, host))),
+  rule('follower|observer|full|failing|slow|unused|unconfirmed', just(here('FE', 'answer', 1, host))),
   rule('down', just(here('FE', 'down', 1, host))),
   rule('no quorum', just({ kind: 'no-quorum' })),
   rule('unknown|'),

@@ -1,6 +1,6 @@
 /** How the FEs of a site answer the statements that read. */
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
-import { type Node, nodesOfKind, type Site, servesQueries, type Table } from './site.ts';
+import { isRunning, type Node, nodesOfKind, type Site, servesQueries, type Table } from './site.ts';
 
 type Row = Readonly<Record<string, string>>;
 
@@ -144,9 +144,6 @@ const replicaRows = (site: Site, table: Table): Row[] =>
     }),
   );
 
-const livingBackendIds = (site: Site): string[] =>
-  nodesOfKind(site, 'be').flatMap(({ key, id }) => (site.heartbeats[key]?.isAlive === true ? id : []));
-
 const noLeader = (): SqlFailure => new SqlFailure('no-leader', 'StarRocks answers: Internal error processing forward');
 
 function fromLeader(site: Site, rows: () => Row[]): Row[] {
@@ -162,6 +159,13 @@ function aboutTablets(site: Site, session: Session, rows: () => Row[]): Row[] {
 function query(site: Site, rows: () => Row[]): Row[] {
   if (!servesQueries(site)) throw noLeader();
   return rows();
+}
+
+/** Each BE that the leader takes for alive runs a part of such a query. */
+function queryOnBackends(site: Site, rowsOf: (id: string) => Row[]): Row[] {
+  const asked = nodesOfKind(site, 'be').filter(({ key }) => site.heartbeats[key]?.isAlive === true);
+  if (!asked.every(node => isRunning(site, node))) throw new SqlFailure('timeout', 'no answer within 20 s');
+  return query(site, () => asked.flatMap(({ id }) => rowsOf(id)));
 }
 
 type Answer = (site: Site, session: Session, match: RegExpExecArray) => Row[];
@@ -213,18 +217,13 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
   ],
   [
     /information_schema\.be_configs/,
-    site =>
-      query(site, () =>
-        livingBackendIds(site).map(id => ({ BE_ID: id, NAME: 'tablet_max_versions', VALUE: '1000', DEFAULT: '1000' })),
-      ),
+    site => queryOnBackends(site, id => [{ BE_ID: id, NAME: 'tablet_max_versions', VALUE: '1000', DEFAULT: '1000' }]),
   ],
   [
     /information_schema\.be_metrics/,
     site =>
-      query(site, () =>
-        livingBackendIds(site).flatMap(id =>
-          Object.entries(BE_METRICS).map(([NAME, VALUE]) => ({ BE_ID: id, NAME, LABELS: 'path=/storage', VALUE })),
-        ),
+      queryOnBackends(site, id =>
+        Object.entries(BE_METRICS).map(([NAME, VALUE]) => ({ BE_ID: id, NAME, LABELS: 'path=/storage', VALUE })),
       ),
   ],
   [/information_schema\.(?:routine_load_jobs|pipes|materialized_views)/, site => query(site, () => [])],

@@ -58,8 +58,15 @@ export async function openSshConnection({ address }: { readonly address: string 
 }
 
 export async function dialTcp(host: string, port: number): Promise<Duplex> {
-  const node = listenerAt(currentStage().site, host, port);
+  const { site } = currentStage();
+  const node = listenerAt(site, host, port);
   if (node !== undefined) return streamTo(node);
+  if (site.deadHosts.includes(host))
+    throw new DeployError({
+      code: 'E_UNREACHABLE',
+      message: `${host}:${port} cannot be reached: no answer.`,
+      hint: '',
+    });
   throw new DeployError({ code: 'E_PORT_CLOSED', message: `${host}:${port} is closed.`, hint: '' });
 }
 
