@@ -1,3 +1,4 @@
+import { hostPort } from '#compiler/contract/address.ts';
 import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import {
@@ -13,7 +14,7 @@ import { isVoter, missesHeartbeats, newestHeartbeat } from '../../planner/world/
 import { Quorum, type Vote } from '../../planner/world/nodes/quorum.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { InventoryByAddress } from '../../remote/machine/observation/inventory-types.ts';
-import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
+import type { ClusterSurvey, PortState } from '../../remote/starrocks/survey-types.ts';
 import { healthOfBackend, healthOfFrontends } from './survey-health.ts';
 
 /** StarRocks' default of `default_replication_num`. */
@@ -34,8 +35,12 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
   const newestOfBes = newestHeartbeat([...survey.backends, ...survey.compute_nodes]);
   const isUnheard = ({ kind, row }: Member): boolean =>
     has_leader && row !== null && missesHeartbeats(row, kind === 'FE' ? newestOfFes : newestOfBes);
-  const asItAnswers = <M extends Member>(member: M): M =>
-    member.condition === 'up' && (isSilent(member) || isUnheard(member)) ? { ...member, condition: 'unknown' } : member;
+  const asItAnswers = <M extends Member>(member: M): M => {
+    if (member.condition === 'down')
+      return portOf(survey, member) === 'open' ? { ...member, condition: 'unused' } : member;
+    const isDoubtful = isSilent(member) || isUnheard(member) || hasLostItsPort(survey, member);
+    return isDoubtful ? { ...member, condition: 'unknown' } : member;
+  };
 
   const frontends = survey.frontends.map(memberOfFrontendRow).map(asItAnswers);
   const voters = frontends.filter(({ row }) => row !== null && isVoter(row));
@@ -64,6 +69,18 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
     health: [...healthOfFrontends(survey).flat(), ...survey.backends.flatMap(row => healthOfBackend(survey, row))],
     proxies: 'up',
   };
+}
+
+const portOf = ({ doubtful_ports = {} }: ClusterSurvey, { row }: Pick<Member, 'row'>): PortState | undefined =>
+  row === null ? undefined : doubtful_ports[hostPort(row.host, 'query_port' in row ? row.query_port : row.http_port)];
+
+/** If all other FEs are alive and out of reach, this computer is behind a firewall or a tunnel, and the leader's word counts. */
+function hasLostItsPort(survey: ClusterSurvey, member: Member): boolean {
+  const port = portOf(survey, member);
+  if (member.kind !== 'FE' || port !== 'unreachable') return port === 'closed' || port === 'unreachable';
+
+  const others = survey.frontends.filter(({ host, query_port }) => survey.answering_fe !== hostPort(host, query_port));
+  return !others.every(row => portOf(survey, { row }) === 'unreachable');
 }
 
 function backendMember(survey: ClusterSurvey, row: BackendRow): BackendMember {

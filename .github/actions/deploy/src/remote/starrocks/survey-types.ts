@@ -38,7 +38,11 @@ export interface ClusterSurvey {
   readonly variables?: KnownOrUnknown<SettingValues>;
   /** Settings of each BE that differ from StarRocks' defaults, by BackendId. */
   readonly be_settings: KnownOrUnknown<Readonly<Record<string, SettingValues>>>;
+  /** By `address:port`, how the nodes whose rows are in doubt have met this computer. Other nodes were not tried. */
+  readonly doubtful_ports?: Readonly<Record<string, PortState>>;
 }
+
+export type PortState = 'open' | 'closed' | 'unreachable';
 
 export interface TabletHealth {
   readonly total: number;

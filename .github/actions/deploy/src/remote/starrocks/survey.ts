@@ -18,9 +18,10 @@ import { surveyTableReplication } from './replicas/table-replicas.ts';
 import { connectSql, type SqlConnection, type SqlCredentials } from './session/client.ts';
 import { parseMembersInUtc, type SqlRow, sessionHasRole } from './session/rows.ts';
 import { ANSWERED_BY_LEADER, withOwnVariables } from './session/session-variables.ts';
-import { bareStarRocksErrorText, SqlFailure } from './session/sql-failure.ts';
+import { bareStarRocksErrorText, classifySqlError, SqlFailure } from './session/sql-failure.ts';
 import { SqlSession } from './session/sql-session.ts';
 import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './settings/global-variables.ts';
+import { tryDoubtfulPorts } from './survey-ports.ts';
 import {
   changedBeSettingsStatement,
   describeVolumeStatement,
@@ -75,6 +76,7 @@ export async function surveyCluster(
     const own = mapKnown(config, parseFeSettings);
     const isShared = own.known && own.value['run_mode'] === 'shared_data';
     const tablets = await readTabletHealth(reader, backends, limits);
+    const beSettings = await reader.ask(changedBeSettingsStatement(limits.maxSettingRows));
     const survey: ClusterSurvey = {
       answering_fe: hostPort(access.host, access.query_port),
       user: access.user,
@@ -88,10 +90,7 @@ export async function surveyCluster(
       ...(isShared && {
         volume: await defaultVolume(reader, (await seesEverything(reader, access)) ? null : access.user),
       }),
-      be_settings: beSettingsIfComplete(
-        await reader.ask(changedBeSettingsStatement(limits.maxSettingRows)),
-        limits.maxSettingRows,
-      ),
+      be_settings: beSettingsIfComplete(beSettings, limits.maxSettingRows),
       disks: await readDisks(reader, backends, limits),
       variables: await changedGlobals(reader),
       fe_setting_aliases: config.known ? parseFeSettingAliases(config.value) : {},
@@ -101,7 +100,15 @@ export async function surveyCluster(
         stopped_views: mapKnown(await reader.ask(LIST_VIEW_REFRESHES), parseStoppedViews),
       }),
     };
-    return needsReplicas(survey) ? { ...survey, replicas: await readReplicas(backends, access, limits, end) } : survey;
+
+    // An old release lacks that table, and a user may lack the privilege. Neither says anything about the BEs.
+    const isAnswered =
+      beSettings.known || ['does-not-exist', 'no-privilege'].includes(classifySqlError(beSettings.reason));
+    return {
+      ...survey,
+      ...(needsReplicas(survey) && { replicas: await readReplicas(backends, access, limits, end) }),
+      doubtful_ports: await tryDoubtfulPorts(survey, isAnswered ? 'answered' : 'failed'),
+    };
   } finally {
     reader.close();
   }
