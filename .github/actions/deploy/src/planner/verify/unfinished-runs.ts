@@ -18,7 +18,7 @@ import { releaseAt } from '../world/releases/running-release.ts';
 import type { OpenRun, RolloutPosition } from '../world/runs/open-runs.ts';
 import { positionText } from '../world/runs/rollout-counter.ts';
 import { isOvertakenByOlderVersion, newestOpenRuns, takesOverFrom } from '../world/runs/succession.ts';
-import { findReachedMachine, reachedMachines, type World } from '../world/world.ts';
+import { allRunNotes, runNotesOf, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 export interface UnfinishedRun extends Advice, Pick<OpenRun, 'mode' | 'run' | 'actor' | 'commit' | 'started'> {
@@ -57,8 +57,8 @@ function lastAttempt(view: Machines, run: OpenRun): OpenRun {
  * under the lock of a run that was killed.
  */
 export function isRunAlive({ desired, world }: Machines, { run, started, updated, has_ended }: OpenRun): boolean {
-  const frontends = desired.hosts.flatMap(({ address, fe }) => (fe && findReachedMachine(world.hosts, address)) ?? []);
-  const locks = (frontends.length > 0 ? frontends : [...reachedMachines(world.hosts).values()]).map(({ lock }) => lock);
+  const frontends = desired.hosts.flatMap(({ address, fe }) => (fe && runNotesOf(world.hosts[address])) ?? []);
+  const locks = (frontends.length > 0 ? frontends : allRunNotes(world.hosts)).map(({ lock }) => lock);
 
   // All runs from one terminal have the same name. A later one has taken its locks after the last write of this one.
   const heldCount = locks.filter(lock => lock?.run === run && started <= lock.since && lock.since <= updated).length;

@@ -18,7 +18,7 @@ import type { ReplicaMap, TableReplication, TabletTotals } from './replicas/repl
 /** Everything that the planner knows about the machines and the cluster at one moment, as plain JSON data. */
 export interface World {
   /** The observed state of each machine, by address. It is unknown for a host in maintenance or without an answer. */
-  readonly hosts: Readonly<Record<string, KnownOrUnknown<ObservedMachine>>>;
+  readonly hosts: Readonly<Record<string, MachineAnswer>>;
   /** The cluster's members as the leader shows them; unknown while no leader answers. */
   readonly cluster: KnownOrUnknown<ClusterStatusRows>;
   /**
@@ -98,6 +98,20 @@ export interface World {
     readonly troubles: KnownOrUnknown<TabletTroubles>;
   };
 }
+
+/** What a machine's files say about runs. */
+export type RunNotes = Pick<ObservedMachine, 'open_runs' | 'lock' | 'last_deploy'>;
+
+/** A machine that is unknown only because of its Docker has still shown its `run_notes`. */
+type MachineAnswer =
+  | { readonly known: true; readonly value: ObservedMachine }
+  | { readonly known: false; readonly reason: string; readonly cause?: string; readonly run_notes?: RunNotes };
+
+export const runNotesOf = (answer: MachineAnswer | undefined): RunNotes | undefined =>
+  answer?.known === true ? answer.value : answer?.run_notes;
+
+export const allRunNotes = (hosts: World['hosts']): RunNotes[] =>
+  Object.values(hosts).flatMap(answer => runNotesOf(answer) ?? []);
 
 /** Each is absent as long as all FEs have had one release, which has then written everything. */
 export interface MetadataWriters {

@@ -1,13 +1,11 @@
 /** Says which list of open runs counts, and which runs a later one has replaced. */
 import type { Verb } from '../../../base/verbs.ts';
-import { reachedMachines, type World } from '../world.ts';
+import { allRunNotes, type World } from '../world.ts';
 import type { OpenRun, OpenRuns } from './open-runs.ts';
 
 /** Returns the newest list that a machine has; null if none has one. */
 export function newestOpenRuns(cluster: string, hosts: World['hosts']): OpenRuns | null {
-  const copies = [...reachedMachines(hosts).values()].flatMap(({ open_runs }) =>
-    open_runs?.cluster === cluster ? open_runs : [],
-  );
+  const copies = allRunNotes(hosts).flatMap(({ open_runs }) => (open_runs?.cluster === cluster ? open_runs : []));
   return copies.toSorted((a, b) => b.generation - a.generation || b.revision - a.revision)[0] ?? null;
 }
 
@@ -16,7 +14,7 @@ export function newestOpenRuns(cluster: string, hosts: World['hosts']): OpenRuns
  * the run's position is no longer known.
  */
 export const isOvertakenByOlderVersion = ({ updated }: OpenRun, hosts: World['hosts']): boolean =>
-  [...reachedMachines(hosts).values()].some(
+  allRunNotes(hosts).some(
     ({ last_deploy: marker }) =>
       marker !== null && marker.format === undefined && Date.parse(marker.time) > Date.parse(updated),
   );

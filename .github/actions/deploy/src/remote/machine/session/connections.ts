@@ -183,7 +183,11 @@ export class MachineConnections {
       if (!answer.known) return [address, answer] as const;
 
       const error = unseenNodesError(address, answer.value, this.#options.cluster);
-      if (error !== null) return [address, this.failed(address, error)] as const;
+      if (error !== null) {
+        const { open_runs, lock, last_deploy } = answer.value;
+        const run_notes = { lock, last_deploy, ...(open_runs !== undefined && { open_runs }) };
+        return [address, { ...this.failed(address, error), run_notes }] as const;
+      }
 
       if (this.errorsByAddress.get(address)?.problem.code === 'E_DOCKER') this.errorsByAddress.delete(address);
       return [address, answer] as const;
