@@ -18,10 +18,11 @@ export interface Complaint {
   /** `false:` and the kind of a claim, `omits:` and a fact, `vague`, `exit-code`, `disagrees` or `unreadable`. */
   readonly kind: string;
   readonly screen: Screen;
+  readonly site: Site;
   readonly why: string;
 }
 
-type Objection = Omit<Complaint, 'screen'>;
+type Objection = Omit<Complaint, 'screen' | 'site'>;
 
 const ACCESSES: readonly Access[] = ['reads', 'writes'];
 
@@ -253,6 +254,6 @@ export function judgeMoment({ site, screens }: Moment): Complaint[] {
       ...(givesVerdict ? [...omittedFailures(reading, truth), ...wrongExitCode(screen, reading, truth)] : []),
       ...(first === undefined ? [] : disagreement(first, [screen, reading], site)),
     ];
-    return objections.map(objection => ({ ...objection, screen }));
+    return objections.map(objection => ({ ...objection, screen, site }));
   });
 }

@@ -121,7 +121,7 @@ const CAUSES: readonly Rule[] = [
   rule('the FEs have no quorum', just({ kind: 'no-quorum' })),
   rule('replicas are missing|\\d+ tablets? (?:is|are) unhealthy', just({ kind: 'replicas-missing' })),
   rule(
-    'no FE shows a leader|no FE was reached|this run ended before it could look again|the health check [\\w-]+ fails|the tablets could not be read',
+    'no FE shows a leader|no FE was reached|no BE has joined|the (?:tablets|blacklists) could not be read|this run ended before it could look again|the health check [\\w-]+ fails',
   ),
 ];
 
@@ -146,7 +146,8 @@ function runClaim({ release, state, first, last = first, total }: Groups): Meani
 const RUN =
   'The (?:upgrade to (?<release>[\\d.]+\\d)|deploy) (?<state>stopped|is in progress),?(?: at nodes? (?<first>\\d+)(?:–(?<last>\\d+))? of (?<total>\\d+)| before its first node| before its first step| at the step "[^"]*")?';
 const NODES = '(?:[Aa]ll )?(?:(?:\\d+ of )?\\d+|[Tt]he) (?:FE|BE)s?';
-const CHANGES = '(?:upgrades|restarts|starts|changes|switches|restores|takes|creates|recreates|asks|ends|finishes) .*';
+const CHANGES =
+  '(?:adds|upgrades|restarts|starts|changes|switches|restores|takes|creates|recreates|asks|ends|finishes) .*';
 
 const OPENING: readonly Rule[] = [
   rule(`${CLUSTER} cannot take reads or writes: (?<cause>.*)`, groups => [...both('fails'), ...because(groups)]),
@@ -207,6 +208,7 @@ const OPENING: readonly Rule[] = [
   ),
   rule('\\d+ health checks? (?:warns?|fails?): .*|Some health checks had no data'),
   rule(`(?:Slow to answer|No free connection|The FE answers with an error): ${HOSTS}`),
+  rule(`(?:${CLUSTER}: )?Docker on ${HOST} did not answer within \\d+ s, so its containers are unknown`),
   rule('Deploy to finish it(?:, or revert)?|Wait until it ends'),
 ];
 

@@ -2,12 +2,23 @@ import fc from 'fast-check';
 import type { Player } from './bundle.ts';
 import { type Complaint, judgeMoment } from './judge.ts';
 import type { Scene } from './scene.ts';
+import type { Moment } from './screen.ts';
 
-export const complaintsIn = async (player: Player, scene: Scene): Promise<Complaint[]> =>
-  (await player.playScene(scene)).flatMap(judgeMoment);
+/** Many scenes begin with the end of the same cancelled run. */
+const judged = new WeakMap<Moment, Complaint[]>();
+
+export async function complaintsIn(player: Player, scene: Scene): Promise<Complaint[]> {
+  return (await player.playScene(scene)).flatMap(moment => {
+    const complaints = judged.get(moment) ?? judgeMoment(moment);
+    judged.set(moment, complaints);
+    return complaints;
+  });
+}
 
 /** Complaints with the same topic usually have the same cause. */
-export function topicOf({ kind, why, screen: { command } }: Complaint): string {
+export function topicOf({ kind, why, screen: { command }, site }: Complaint): string {
+  const hasUnseenEntry = site.hidden.blacklists && Object.values(site.frontends).some(one => one.blacklist.length > 0);
+  if (hasUnseenEntry) return `${kind} (a BE is on a blacklist that the user may not read)`;
   if (kind === 'unreadable') return why.replace(/[\d.]+/g, '');
   return ['look', 'history', 'deploy'].includes(command) ? `${kind} (${command})` : kind;
 }
