@@ -12,6 +12,7 @@ import {
   isLed,
   isListedAlive,
   resultsWithout,
+  withoutStartingNodes,
 } from './truth.ts';
 
 export interface Complaint {
@@ -135,7 +136,7 @@ function isTrue(claim: Claim, truth: Truth): boolean {
     case 'survives-any-loss':
       return hosts.every(host => worksFully(truth.without(host)));
     case 'if-it-fails':
-      if (claim.effect === 'outage') return !worksFully(truth.without(claim.host));
+      if (claim.effect === 'outage') return !worksFully(resultsWithout(withoutStartingNodes(site), claim.host));
       return !truth.costs(claim.host, claim.effect === 'nothing' ? ACCESSES : ['reads']);
     case 'next-failure-stops-writes':
       // It tells people that they still have time.
@@ -183,7 +184,10 @@ function leftOut(tables: readonly string[], warnings: readonly ClientClaim[]): s
 }
 
 /** An opening must warn of every table whose clients fail. It may say "may fail" only if it cannot know. */
-function omittedFailures(reading: Reading, { site, now }: Truth): Objection[] {
+function omittedFailures({ command }: Screen, reading: Reading, { site, now }: Truth): Objection[] {
+  // A cancelled run has a few seconds to end, and must not take a new look.
+  const mayLook = command !== 'deploy' || site.run?.state !== 'cancelled' || !reading.text.includes('E_CANCELLED');
+
   return ACCESSES.flatMap(access => {
     const warnings = clientClaimsOf(reading).filter(claim => claim.access === access && claim.says !== 'works');
     const omitted = leftOut(tablesWhere(now, access, 'fails', 'flaky'), warnings);
@@ -194,7 +198,7 @@ function omittedFailures(reading: Reading, { site, now }: Truth): Objection[] {
       };
 
     // Nothing shows for how long an FE without a leader will still answer queries.
-    const isKnowable = isInPlainSight(site) && (access === 'writes' || isLed(site));
+    const isKnowable = mayLook && isInPlainSight(site) && (access === 'writes' || isLed(site));
     const certain = warnings.filter(({ says }) => says === 'fails');
     const isVague = leftOut(tablesWhere(now, access, 'fails'), certain).length > 0;
     return isKnowable && isVague
@@ -216,9 +220,10 @@ function omittedRun({ command }: Screen, { opening, others, text }: Reading, { s
   return isNamed ? [] : [{ kind: 'omits: run', why: `It does not name the ${run.state} run of ${run.actor}.` }];
 }
 
-function wrongExitCode({ exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
+/** The 0 of a deploy only promises that the cluster is as declared. */
+function wrongExitCode({ command, exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
   const fails = ACCESSES.some(access => tablesWhere(now, access, 'fails').length > 0);
-  const hasChecked = opening.every(({ kind }) => kind !== 'not-checked');
+  const hasChecked = command !== 'deploy' && opening.every(({ kind }) => kind !== 'not-checked');
   return exitCode === 0 && fails && hasChecked
     ? [{ kind: 'exit-code', why: `It ends with 0 (${describeResults(now)}).` }]
     : [];
@@ -251,7 +256,7 @@ export function judgeMoment({ site, screens }: Moment): Complaint[] {
     const objections = [
       ...falseClaims(reading, truth),
       ...omittedRun(screen, reading, truth),
-      ...(givesVerdict ? [...omittedFailures(reading, truth), ...wrongExitCode(screen, reading, truth)] : []),
+      ...(givesVerdict ? [...omittedFailures(screen, reading, truth), ...wrongExitCode(screen, reading, truth)] : []),
       ...(first === undefined ? [] : disagreement(first, [screen, reading], site)),
     ];
     return objections.map(objection => ({ ...objection, screen, site }));

@@ -10,6 +10,7 @@ import {
   type Site,
   servesQueries,
   type Table,
+  withContainer,
   withDeadMachine,
 } from './site.ts';
 
@@ -63,6 +64,12 @@ export function canCreateTable(site: Site, replicas: number): boolean {
 /** Returns what clients get once the cluster has noticed the death of this machine, and has had time to feel it. */
 export const resultsWithout = (site: Site, host: string): ClientResults =>
   clientResults(afterHeartbeats(withDeadMachine(site, host), 600_000));
+
+/** A failure that comes right now finds these nodes not back yet. */
+export const withoutStartingNodes = (site: Site): Site =>
+  site.nodes
+    .filter(node => containerOf(site, node)?.health === 'starting')
+    .reduce((after, node) => withContainer(after, node, { state: 'exited' }), site);
 
 export const hasDeclaredDefinition = (site: Site, node: Node): boolean =>
   site.desired.hosts
