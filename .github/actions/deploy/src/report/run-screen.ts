@@ -44,6 +44,8 @@ import { isFailedOutcome, isPlanRefused, isVerdictTheResult, runHeadlines, warni
 /** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
 const SCREEN_LINES = 21;
 const MAX_PHASES = 6;
+/** The longest verdict must fit, because its last sentences tell of reads and of an unfinished run. */
+const MAX_HEADLINE_LINES = 8;
 
 interface ScreenContent {
   /** The paragraphs of the result. */
@@ -242,7 +244,7 @@ function renderScreen(
   const paragraphs = headlines.with(-1, `${headlines.at(-1)}${durationSentence(waves)}`);
   // Limit the lines of the result, the plan and the machine table, so that none pushes the rest off the screen.
   const fixed = [
-    paragraphs.flatMap(text => firstLines(4, wrapText(text, 0))).map(line => paint(style, line)),
+    paragraphs.flatMap(text => firstLines(MAX_HEADLINE_LINES, wrapText(text, 0))).map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
     firstLines(12, table),
   ].filter(lines => lines.length > 0);

@@ -76,7 +76,7 @@ async function look(address: string, options: LookOptions): Promise<number> {
 }
 
 const exitCode = ({ findings, assessment: { state } }: ClusterAssessment): number =>
-  state === 'outage' || findings.some(({ level }) => level === 'bad') ? 2 : 0;
+  state === 'outage' || state === 'unknown' || findings.some(({ level }) => level === 'bad') ? 2 : 0;
 
 /**
  * Reads a cluster's members and state from one FE, and then inspects each of its machines over SSH.

@@ -3,7 +3,7 @@ import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
 import { leftoversText, type UnfinishedRun, unfinishedRunsOf } from '../../planner/verify/unfinished-runs.ts';
 import { heldBalanceDeviations } from '../../planner/verify/verify.ts';
 import { type ClusterView, wasNodeNeverDeployed } from '../../planner/world/cluster-view.ts';
-import { causesOfTrouble } from './causes.ts';
+import { causesOfTrouble, causeWithoutFault } from './causes.ts';
 import { type ClientEffects, clientEffectsOf, countUnhealthyUserTablets, isEndangered } from './client-effects.ts';
 import { assessmentFactsOf, otherClusterAt } from './facts-of-view.ts';
 import { type MachineState, machineStates } from './machine-states.ts';
@@ -112,8 +112,11 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
   const isWell = ownState === 'healthy' || ownState === 'warning';
   const state = isWell && work !== null ? 'unfinished' : ownState;
 
-  const reserve = state === 'degraded' ? reserveSentences(clients, nextFailure, facts.defaultReplicas) : [];
-  const ofClients = clientSentences(cluster, clients, causes);
+  const reserve =
+    state === 'degraded' && clients.writes.answer === 'yes'
+      ? reserveSentences(clients, nextFailure, facts.defaultReplicas)
+      : [];
+  const ofClients = clientSentences(cluster, clients, causes, causeWithoutFault(facts));
   const verdict = isWell
     ? sentencesOfWorkAlone(ofClients[0] ?? `${cluster}:`, work)
     : [...ofClients, ...sentencesOfWork(work), ...reserve];

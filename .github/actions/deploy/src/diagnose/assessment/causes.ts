@@ -42,6 +42,12 @@ export function causesOfTrouble(facts: AssessmentFacts): string[] {
   ];
 }
 
+/** Returns why clients are in danger although no node and no health check shows a fault. */
+export function causeWithoutFault({ hasUnreadBlacklist, table_replication }: AssessmentFacts): string {
+  if (hasUnreadBlacklist) return 'the blacklists could not be read';
+  return table_replication.known ? 'replicas are missing' : 'the tablets could not be read';
+}
+
 function leaderClauses(facts: AssessmentFacts): string[] {
   const { leader, frontends } = facts;
   const isStopped = journalState(facts) === 'stopped';

@@ -99,7 +99,8 @@ export function withBlacklistReadings(backend: BackendMember, readings: readonly
 
   const reads = readings.every(({ listsBackend }) => listsBackend === 'yes') ? 'yes' : 'maybe';
   const writes = readings.find(({ isLeader }) => isLeader)?.listsBackend ?? 'maybe';
-  const condition = backend.condition === 'up' ? 'blacklisted' : backend.condition;
+  const isListed = readings.some(({ listsBackend }) => listsBackend === 'yes');
+  const condition = backend.condition === 'up' && isListed ? 'blacklisted' : backend.condition;
   return { ...backend, condition, blacklistedFor: { reads, writes } };
 }
 

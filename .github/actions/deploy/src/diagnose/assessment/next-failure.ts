@@ -44,14 +44,17 @@ export function impactIfMachineFails(
     return notKnown(frontends.includes('up') ? 'no FE shows a leader' : 'no FE answers');
   }
 
-  return worstImpact([
-    ...effectOnFrontends(address, facts),
+  const ofFrontends = effectOnFrontends(address, facts);
+  const worst = worstImpact([
+    ...ofFrontends,
     ...(isEmptyTableSet(now.writes.failing) ? [] : [{ severity: 'loads', why: 'writes fail even now' } as const]),
     ...effectOnBackends(address, facts),
   ]);
+  // "Loads may fail" says that queries go on, which they do not without a quorum.
+  return worst.severity === 'loads' ? (ofFrontends.find(({ severity }) => severity === 'unknown') ?? worst) : worst;
 }
 
-function effectOnFrontends(address: string, { quorum, frontends }: AssessmentFacts): MachineFailureImpact[] {
+function effectOnFrontends(address: string, { quorum, frontends, backends }: AssessmentFacts): MachineFailureImpact[] {
   const isLeader = frontends.some(frontend => frontend.address === address && frontend.role === 'LEADER');
   if (!isLeader && quorum.votersWith('possible').every(voter => voter.address !== address)) return [];
   if (quorum.voters.length === 1) return [{ severity: 'outage', why: 'outage: no other FE can lead' }];
@@ -65,6 +68,8 @@ function effectOnFrontends(address: string, { quorum, frontends }: AssessmentFac
     return [{ severity: 'outage', why: `outage: ${left} of ${rest.voters.length} voting FEs left` }];
   }
   if (!rest.holdsWith('serving')) return [notKnown('an FE may be down')];
+  // The FEs that are left, and a new leader among them, go by their own blacklists.
+  if (backends.some(({ blacklistedFor }) => blacklistedFor.reads === 'maybe')) return [notKnown('blacklists differ')];
   // A machine that fails closes no connection, so the followers first wait for `bdbje_heartbeat_timeout_second`.
   return isLeader ? [{ severity: 'pause', why: 'about 60 s without a leader' }] : [];
 }

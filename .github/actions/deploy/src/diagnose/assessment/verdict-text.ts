@@ -17,6 +17,7 @@ export function clientSentences(
   cluster: string,
   { reads, writes }: ClientEffects,
   causes: readonly string[],
+  otherCause: string,
 ): string[] {
   const cause = joinClauses(causes);
   if (!isEndangered(reads) && !isEndangered(writes)) {
@@ -25,7 +26,7 @@ export function clientSentences(
     return [isSeen ? `${cluster} takes reads and writes, but ${cause}.` : `${cluster} is degraded: ${cause}.`];
   }
 
-  const because = `: ${cause || 'replicas are missing'}.`;
+  const because = `: ${cause || otherCause}.`;
   if (!isEndangered(writes)) return [`${cluster} may fail reads${onlyFor('of', reads.at_risk)}${because}`];
   if (reads.answer === 'no') return [`${cluster} cannot take reads or writes${because}`];
   const ofReads = reads.answer === 'yes' ? ['Reads work.'] : readSentences(reads);
