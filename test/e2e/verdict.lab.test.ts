@@ -40,6 +40,7 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
   /** The client asks the FE of the first machine, which stays on. It has bootstrapped the cluster, and so leads at first. */
   let first: LabHost;
   let lastId = 0;
+  let lookAtDeath = '';
 
   inOwnLab({ machines: 3, version: older, next: newer, limits: { ssh: 10 } }, async made => {
     cluster = made;
@@ -160,7 +161,10 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
 
   it("right after the death of a follower's machine, the verdict promises no more than the client gets", async () => {
     await cluster.host(2).kill();
+    const looking = outputIn(cluster.project, ['look', first.address, '--no-ssh']);
     await judge("a follower's machine just dead");
+    lookAtDeath = (await looking).stdout.split('\n\n')[0]?.replaceAll('\n', ' ') ?? '';
+    process.stdout.write(`a follower's machine just dead | look: ${lookAtDeath}\n`);
   });
 
   it('without a quorum, the verdict says that writes fail', async () => {
@@ -195,6 +199,10 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
   it('a deploy finishes the upgrade, and `diagnose` names it no more', async () => {
     await cluster.deploy();
     expect((await outputIn(cluster.project, ['diagnose'])).stdout).not.toContain('The upgrade to');
+  });
+
+  it('`look` has named the dead machine, whether or not the leader had missed it', () => {
+    expect(lookAtDeath).toContain(`the BE on ${cluster.host(2).address}`);
   });
 
   epilogue(() => cluster);
