@@ -11,6 +11,7 @@ export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
   'by-name',
   'death-in-upgrade',
   'kafka',
+  'killed-upgrade',
   'release',
   'short-life',
   'slow-since-yesterday',
