@@ -22,7 +22,7 @@ import { colonSeparatedPrefix, type Note, noteFromDeviation, problemNote } from 
 import type { RunReport } from './run-report.ts';
 import { repairStep } from './summary-opening.ts';
 import { ownFindings } from './unfinished-notes.ts';
-import { driftResultSentence } from './verdict.ts';
+import { driftResultSentence, withCaveat } from './verdict.ts';
 import { hasUnscheduledSteps } from './window-waits.ts';
 
 export const driftIssueHtmlMarker = (cluster: string): string => htmlCommentMarker('drift', cluster);
@@ -177,7 +177,7 @@ export function driftIssue(
   const sections = [
     allOrNothingPageSection(0, [
       driftIssueHtmlMarker(report.cluster),
-      sentenceAsMarkdown(driftResultSentence(report)),
+      sentenceAsMarkdown(withCaveat(report, driftResultSentence(report))),
       '',
     ]),
     allOrNothingPageSection(0, [`**Next:** ${driftNextStep(report)}`, '']),

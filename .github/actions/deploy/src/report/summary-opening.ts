@@ -13,6 +13,7 @@ import {
   isVerdictTheResult,
   reportsOnCluster,
   verdictText,
+  withCaveat,
 } from './verdict.ts';
 
 /** The task that a job was given for its verb. */
@@ -37,7 +38,7 @@ const nextParagraph = (markdown: string): string[] => (markdown === '' ? [] : [`
 /** Returns the lines of the heading and of the next step. A failed change has its next step beside its reason instead. */
 export function summaryOpening(report: RunReport, purpose: JobPurpose): string[] {
   const hasFailed = isFailedOutcome(report.outcome);
-  const result = sentenceAsMarkdown(resultOfCommand(report));
+  const result = sentenceAsMarkdown(withCaveat(report, resultOfCommand(report)));
   const verdict = paragraph(isVerdictTheResult(report) ? '' : sentenceAsMarkdown(verdictText(report)));
   const failureMark = hasFailed ? '❌ ' : '';
 

@@ -70,6 +70,12 @@ export const reportsOnCluster = (mode: Verb): boolean =>
 
 const joinSentences = (...sentences: readonly string[]): string => sentences.filter(one => one !== '').join(' ');
 
+/** Adds the assessment's caveat to a result that has no verdict beside it. */
+export function withCaveat({ assessment }: RunReport, result: string): string {
+  const caveat = assessment?.verdict.length === 0 ? assessment.caveat : undefined;
+  return caveat === undefined || result.includes(caveat) ? result : `${result.replace(/\.?$/, '.')} ${caveat}`;
+}
+
 /** Whether the verdict is the command's result, so that no sentence of the command follows it. */
 export const isVerdictTheResult = (report: RunReport): boolean =>
   verdictText(report) !== '' && reportsOnCluster(report.mode) && report.outcome !== 'locked';
@@ -87,7 +93,7 @@ export function runHeadlines(report: RunReport): string[] {
   }
 
   const result = `${outcomeSentence(report)}${isFailedOutcome(report.outcome) ? '' : healthSentences(report)}`;
-  return verdict === '' ? [result] : [verdict, result];
+  return verdict === '' ? [withCaveat(report, result)] : [verdict, result];
 }
 
 /** Returns the command's own result, with the first reason of a failure or a postponed change. */

@@ -10,7 +10,7 @@ import { type MachineState, machineStates } from './machine-states.ts';
 import { type AssessmentFacts, allMembers, isKnownToRun, type Member, tabletHolders } from './members.ts';
 import { type MachineFailureImpact, worstImpact } from './next-failure.ts';
 import { dependsOnPlaces } from './table-effects.ts';
-import { clientSentences, reserveSentences } from './verdict-text.ts';
+import { blacklistCaveat, clientSentences, reserveSentences } from './verdict-text.ts';
 
 /** The state of the whole cluster, the worst first. A change that waits for its deploy does not alter it. */
 export type ClusterState =
@@ -40,6 +40,8 @@ export interface Assessment extends ClientEffects {
   readonly state: ClusterState;
   /** Sentences about the trouble, the effect on clients first; [] if there is none. */
   readonly verdict: readonly string[];
+  /** A sentence about unread facts that could hide a failure. It is no trouble by itself, and ends a verdict if there is one. */
+  readonly caveat?: string;
   readonly nodes: readonly NodeTally[];
   readonly machines: readonly MachineState[];
   /** The worst that the loss of one more machine would cost. */
@@ -120,10 +122,12 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
   const verdict = isWell
     ? sentencesOfWorkAlone(ofClients[0] ?? `${cluster}:`, work)
     : [...ofClients, ...sentencesOfWork(work), ...reserve];
+  const caveat = facts.hasUnreadBlacklist ? blacklistCaveat(clients) : null;
   const isEachNodeSeen = allMembers(facts).every(({ condition }) => condition === 'up' || condition === 'down');
   return {
     state,
-    verdict,
+    verdict: caveat === null || verdict.length === 0 ? verdict : [...verdict, caveat],
+    ...(caveat !== null && { caveat }),
     ...clients,
     nodes: tallyNodes(facts),
     machines,

@@ -42,6 +42,12 @@ export function clientSentences(
   return [`${cluster} may fail writes${onlyFor('into', writes.at_risk)}${because}`, ...ofReads];
 }
 
+/** An unread blacklist may hide a failure. Returns null if the verdict warns of all reads and writes anyway. */
+export const blacklistCaveat = ({ reads, writes }: ClientEffects): string | null =>
+  [reads, writes].every(({ failing, at_risk }) => failing === 'all' || at_risk === 'all')
+    ? null
+    : 'A blacklist could not be read, and may hide failing reads and writes.';
+
 function readSentences({ failing, at_risk }: Loss): string[] {
   if (isEmptyTableSet(failing)) return isEmptyTableSet(at_risk) ? [] : [`Reads${onlyFor('of', at_risk)} may fail too.`];
   return [

@@ -181,10 +181,12 @@ function stopCommand({ systemdUnit, starRocksHome, kind }: RunningNode): string 
 /** Renders the result of `look` for a terminal of 80 columns. */
 export function renderClusterAssessment(assessment: ClusterAssessment, colour: ColourMode): string {
   const { findings, next_release, bring_over, unseen } = assessment;
-  const { verdict } = assessment.assessment;
+  const { verdict, caveat = '' } = assessment.assessment;
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const sections = [
-    [...(verdict.length === 0 ? [] : wrapText(verdict.join(' '), 0)), ...wrapText(headline(assessment), 0)],
+    (verdict.length === 0 ? [headline(assessment), caveat] : [verdict.join(' '), headline(assessment)]).flatMap(text =>
+      text === '' ? [] : wrapText(text, 0),
+    ),
     machineTable(assessment, paint),
     findings.flatMap(finding => renderNoteForTerminal(findingNote(finding), colour)),
     next_release.length === 0 ? [] : [paint('bold', 'Releases'), ...next_release.flatMap(line => wrapText(line, 2))],
