@@ -19,11 +19,10 @@ export interface Complaint {
   /** `false:` and the kind of a claim, `omits:` and a fact, `vague`, `exit-code`, `disagrees` or `unreadable`. */
   readonly kind: string;
   readonly screen: Screen;
-  readonly site: Site;
   readonly why: string;
 }
 
-type Objection = Omit<Complaint, 'screen' | 'site'>;
+type Objection = Omit<Complaint, 'screen'>;
 
 const ACCESSES: readonly Access[] = ['reads', 'writes'];
 
@@ -143,6 +142,8 @@ function isTrue(claim: Claim, truth: Truth): boolean {
       return (claim.tables ?? Object.keys(now.writes)).every(table => now.writes[table] !== 'fails');
     case 'begun-by':
       return run?.state === 'failed' || run?.actor === claim.actor;
+    case 'blacklist-unread':
+      return !isInPlainSight(site) || !isLed(site);
     case 'not-checked':
       return run?.state === 'alive';
     case 'without-run':
@@ -223,7 +224,8 @@ function omittedRun({ command }: Screen, { opening, others, text }: Reading, { s
 /** The 0 of a deploy only promises that the cluster is as declared. */
 function wrongExitCode({ command, exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
   const fails = ACCESSES.some(access => tablesWhere(now, access, 'fails').length > 0);
-  const hasChecked = command !== 'deploy' && opening.every(({ kind }) => kind !== 'not-checked');
+  const hasChecked =
+    command !== 'deploy' && opening.every(({ kind }) => kind !== 'not-checked' && kind !== 'blacklist-unread');
   return exitCode === 0 && fails && hasChecked
     ? [{ kind: 'exit-code', why: `It ends with 0 (${describeResults(now)}).` }]
     : [];
@@ -259,6 +261,6 @@ export function judgeMoment({ site, screens }: Moment): Complaint[] {
       ...(givesVerdict ? [...omittedFailures(screen, reading, truth), ...wrongExitCode(screen, reading, truth)] : []),
       ...(first === undefined ? [] : disagreement(first, [screen, reading], site)),
     ];
-    return objections.map(objection => ({ ...objection, screen, site }));
+    return objections.map(objection => ({ ...objection, screen }));
   });
 }

@@ -42,10 +42,11 @@ async function search(player: Player): Promise<number> {
     });
     for (const [topic, complaint] of new Map(complaints.toReversed().map(one => [topicOf(one), one]))) {
       const found = byTopic.get(topic) ?? { count: 0, scene, complaint };
+      if (found.count === 0) process.stderr.write(`${topic}: ${describeComplaint(scene, complaint)}\n`);
       found.count += 1;
       byTopic.set(topic, found);
     }
-    if (at % 5000 === 4999) process.stderr.write(`${at + 1} worlds, ${byTopic.size} topics of complaints\n`);
+    if (at % 500 === 499) process.stderr.write(`${at + 1} worlds, ${byTopic.size} topics of complaints\n`);
   }
 
   print(`${runs} worlds in ${Math.round((performance.now() - began) / 1000)} s`);

@@ -15,7 +15,7 @@ export interface ClientClaim {
 type Meaning =
   | ClientClaim
   | { readonly kind: 'healthy' | 'as-declared' | 'all-run' | 'no-leader' | 'no-quorum' | 'survives-any-loss' }
-  | { readonly kind: 'foreign-program' | 'setting-without-run' | 'not-checked' }
+  | { readonly kind: 'foreign-program' | 'setting-without-run' | 'not-checked' | 'blacklist-unread' }
   | { readonly kind: 'cannot-create'; readonly replicas: number }
   | { readonly kind: 'next-failure-stops-writes'; readonly tables: readonly string[] | null }
   | {
@@ -169,6 +169,10 @@ const OPENING: readonly Rule[] = [
   rule(`${CLUSTER} takes reads and writes, but (?<cause>.*)`, groups => [...both('works'), ...because(groups)]),
   rule(`${CLUSTER} is degraded: (?<cause>.*)`, because),
   rule('Other (?<access>reads|writes) may fail too', ({ access }) => [clients(access as Access, 'flaky', 'others')]),
+  rule('A blacklist could not be read, and may hide failing reads and writes', () => [
+    ...both('flaky'),
+    { kind: 'blacklist-unread' },
+  ]),
   rule('Reads work', just(clients('reads', 'works', undefined))),
   rule(`Reads(?: of ${TABLES})? (?<may>may )?fail too`, ({ tables, may }) => [
     clients('reads', may ? 'flaky' : 'fails', tables),

@@ -16,9 +16,7 @@ export async function complaintsIn(player: Player, scene: Scene): Promise<Compla
 }
 
 /** Complaints with the same topic usually have the same cause. */
-export function topicOf({ kind, why, screen: { command }, site }: Complaint): string {
-  const hasUnseenEntry = site.hidden.blacklists && Object.values(site.frontends).some(one => one.blacklist.length > 0);
-  if (hasUnseenEntry) return `${kind} (a BE is on a blacklist that the user may not read)`;
+export function topicOf({ kind, why, screen: { command } }: Complaint): string {
   if (kind === 'unreadable') return why.replace(/[\d.]+/g, '');
   return ['look', 'history', 'deploy'].includes(command) ? `${kind} (${command})` : kind;
 }
