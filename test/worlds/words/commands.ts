@@ -36,7 +36,8 @@ export const READER = 'bob';
 
 export function screensOfReport(command: Command, report: RunReport): Screen[] {
   const exitCode = exitCodeOfReport(report);
-  const issue = command === 'drift' ? driftIssue(report, null, report.ended) : undefined;
+  // While another run holds the cluster, the Action leaves the issue alone.
+  const issue = command === 'drift' && report.outcome !== 'locked' ? driftIssue(report, null, report.ended) : undefined;
   return [
     { command, form: 'terminal', text: renderRunSummaryScreen(report, 'never'), exitCode },
     { command, form: 'log', text: renderRunAsPlainText(report, 'never'), exitCode },

@@ -51,8 +51,12 @@ class Truth {
 
   /** Whether the death of this machine ends something that clients can do now. */
   costs(host: string, accesses: readonly Access[]): boolean {
+    // Without a quorum, reads end by themselves after some minutes.
+    const anyway = this.without('');
     return accesses.some(access =>
-      tablesWhere(this.without(host), access, 'fails').some(table => this.now[access][table] !== 'fails'),
+      tablesWhere(this.without(host), access, 'fails').some(
+        table => ![this.now, anyway].some(results => results[access][table] === 'fails'),
+      ),
     );
   }
 }
