@@ -73,7 +73,7 @@ export function findingsWithLeftoversMarked(desired: ClusterJson, { world, findi
   return findings.map(finding => (isLeftover(view, finding) ? { ...finding, leftover: true } : finding));
 }
 
-/** A command that changes nothing does not end well while clients fail, or while a run has stopped halfway. */
+/** A command that changes nothing does not end well while clients fail or may fail, or while a run has stopped halfway. */
 export function worsenedByAssessment(
   outcome: RunOutcome,
   { mode, dryRun }: Pick<RunOptions, 'mode'> & { readonly dryRun?: boolean },
@@ -84,6 +84,7 @@ export function worsenedByAssessment(
   const { state, unfinished, verdict } = assessment;
   if (state === 'outage' && reportsOnCluster(mode))
     return mode === 'status' || mode === 'verify' ? 'failed' : 'differs';
+  if (state === 'unknown' && reportsOnCluster(mode)) return 'differs';
   if (unfinished[0]?.state === 'running') return outcome;
   if (mode === 'diagnose') return verdict.length > 0 ? 'differs' : outcome;
 

@@ -46,6 +46,9 @@ export function assessmentFactsOf(v: ClusterView): AssessmentFacts {
   const isAssessed = nodeSelector(v);
   const undeclaredRows = undeclaredMembers(v).map(({ row }) => row);
   const troubles = world.tablet_health?.troubles;
+  // Such an FE may serve clients, by a blacklist that nobody has seen.
+  const hasSilentFrontend =
+    rows !== null && v.frontends.some(node => node.row !== null && ['slow', 'unknown'].includes(conditionOf(v, node)));
 
   return {
     leader: rows?.leader == null ? 'unseen' : 'shown',
@@ -64,7 +67,8 @@ export function assessmentFactsOf(v: ClusterView): AssessmentFacts {
     table_replication: world.table_replication,
     tabletTotals: world.tablet_health?.totals ?? NOT_READ,
     unreadableTables: troubles?.known === true ? Object.keys(troubles.value.unreadable) : [],
-    hasUnreadBlacklist: world.lacks_blacklist_privilege === true || frontendsWithUnknownBlacklist(world).length > 0,
+    hasUnreadBlacklist:
+      world.lacks_blacklist_privilege === true || frontendsWithUnknownBlacklist(world).length > 0 || hasSilentFrontend,
     health,
     proxies: stateOfProxies(v),
   };
@@ -146,8 +150,10 @@ function blacklistReadingsOf({ world, frontends, rows }: ClusterView, node: BeNo
   return frontends
     .filter(frontend => frontend.row !== null && !isDownOrDead(frontend))
     .map(({ host: { address } }) => {
-      const certainty = blacklistOfFrontend(world, address) === null ? 'maybe' : 'yes';
-      return { isLeader: address === rows?.leader, listsBackend: listers.includes(address) ? certainty : 'no' };
+      const isLeader = address === rows?.leader;
+      if (blacklistOfFrontend(world, address) === null)
+        return { isLeader, listsBackend: listers.length > 0 ? 'maybe' : 'no' };
+      return { isLeader, listsBackend: listers.includes(address) ? 'yes' : 'no' };
     });
 }
 

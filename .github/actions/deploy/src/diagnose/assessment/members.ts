@@ -89,7 +89,7 @@ export function usabilityOf(
 /** What the blacklist of an FE that may serve clients says of one BE. */
 export interface BlacklistReading {
   readonly isLeader: boolean;
-  /** `maybe`: a run has asked that FE to list the BE, and the list could not be read. */
+  /** `maybe`: the list could not be read, and a run or another FE points at the BE. */
   readonly listsBackend: 'no' | 'maybe' | 'yes';
 }
 

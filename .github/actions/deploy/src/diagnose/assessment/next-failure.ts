@@ -45,13 +45,15 @@ export function impactIfMachineFails(
   }
 
   const ofFrontends = effectOnFrontends(address, facts);
+  const ofBackends = effectOnBackends(address, facts);
   const worst = worstImpact([
     ...ofFrontends,
     ...(isEmptyTableSet(now.writes.failing) ? [] : [{ severity: 'loads', why: 'writes fail even now' } as const]),
-    ...effectOnBackends(address, facts),
+    ...ofBackends,
   ]);
-  // "Loads may fail" says that queries go on, which they do not without a quorum.
-  return worst.severity === 'loads' ? (ofFrontends.find(({ severity }) => severity === 'unknown') ?? worst) : worst;
+  // "Loads may fail" says that queries go on, which takes a quorum and a replica.
+  const doubt = [...ofFrontends, ...ofBackends].find(({ severity }) => severity === 'unknown');
+  return worst.severity === 'loads' && isEmptyTableSet(now.writes.failing) ? (doubt ?? worst) : worst;
 }
 
 function effectOnFrontends(address: string, { quorum, frontends, backends }: AssessmentFacts): MachineFailureImpact[] {
@@ -106,6 +108,9 @@ function effectOnWeakenedTablets(address: string, facts: AssessmentFacts): Machi
   const { table_replication, tabletTotals, replicas, backends } = facts;
   const others = tabletHolders(facts).filter(backend => backend.address !== address);
   const out = others.filter(backend => usabilityOf(backend) === 'out' || backend.condition === 'blacklisted');
+  const doubtful = others.filter(backend => usabilityOf(backend) === 'doubtful' && !out.includes(backend));
+  if (doubtful.length > 0) return [notKnown('a BE may be down')];
+
   if (out.length > 0) {
     const fewest = table_replication.known && tablesWithAtMostReplicas(table_replication.value, 2).length > 0 ? 2 : 3;
     const state = out.every(({ condition }) => condition === 'down') ? 'down' : 'not in use';
@@ -115,7 +120,6 @@ function effectOnWeakenedTablets(address: string, facts: AssessmentFacts): Machi
       : [{ severity: 'loads', why: `loads may fail: ${reason}` }];
   }
 
-  if (others.some(backend => usabilityOf(backend) === 'doubtful')) return [notKnown('a BE may be down')];
   if (facts.hasUnreadBlacklist) return [notKnown('blacklists not seen')];
   if (!tabletTotals.known) return [notKnown('replicas not seen')];
 

@@ -69,7 +69,12 @@ export function isRunAlive({ desired, world }: Machines, { run, started, updated
 function describeRun(view: ClusterView, record: OpenRun): UnfinishedRun {
   const { mode, run, actor, commit, started, position = null } = record;
   const isAlive = isRunAlive(view, record);
-  const progress = isAlive ? `is ${progressText(record, 'running')}` : progressText(record, 'stopped');
+  // Only the machines of the FEs get each new version of the record.
+  const isCurrent = view.desired.hosts.some(
+    ({ address, fe }) => fe !== null && runNotesOf(view.world.hosts[address]) !== undefined,
+  );
+  const seenProgress = isAlive ? `is ${progressText(record, 'running')}` : progressText(record, 'stopped');
+  const progress = isCurrent ? seenProgress : isAlive ? 'is in progress' : 'stopped';
   return {
     state: isAlive ? 'running' : 'stopped',
     statement: escapeControlCharacters(`${capitalize(workName(record))} ${progress}.`),
