@@ -8,6 +8,7 @@ import {
   canCreateTable,
   clientResults,
   hasDeclaredDefinition,
+  isBack,
   isInPlainSight,
   isLed,
   isListedAlive,
@@ -75,7 +76,7 @@ function isCountTrue({ noun, state, count, total, host }: Extract<Claim, { kind:
   );
   const countOf = (fits: (node: Node) => boolean): number => nodes.filter(fits).length;
   const running = countOf(node => isRunning(site, node));
-  const listening = countOf(node => listens(site, node));
+  const listening = countOf(node => isBack(site, node));
   const blacklisted = countOf(({ id }) =>
     Object.values(site.frontends).some(({ blacklist }) => blacklist.includes(id)),
   );
@@ -129,7 +130,7 @@ function isTrue(claim: Claim, truth: Truth): boolean {
     case 'leads':
       return isLed(site) && site.leader === claim.host;
     case 'machine-down':
-      return nodes.every(node => node.host !== claim.host || !listens(site, node));
+      return nodes.every(node => node.host !== claim.host || !isBack(site, node));
     case 'writes-fail-now':
       return tablesWhere(now, 'writes', 'fails').length > 0;
     case 'replicas-missing':
@@ -252,12 +253,26 @@ function disagreement(first: Reading, [{ command }, reading]: readonly [Screen, 
     : [{ kind: 'disagrees', why: `It says ${gist(reading)}, and another screen ${gist(first)}.` }];
 }
 
+const isCaveat = ({ kind }: Claim): boolean => kind === 'blacklist-unread';
+
 export function judgeMoment({ site, screens }: Moment): Complaint[] {
   const truth = new Truth(site);
   const readings = screens.map(screen => [screen, readScreen(screen)] as const);
   const [, first] = readings.find(([{ command }]) => ALIKE.includes(command)) ?? [];
 
+  // An unread blacklist alone opens no drift issue, which would then stay open for ever.
+  const hasOnlyCaveat = readings.some(
+    ([{ command, form }, { opening }]) =>
+      command === 'drift' &&
+      form === 'summary' &&
+      opening.some(isCaveat) &&
+      opening.every(
+        claim => claim.kind !== 'clients' || opening.some(one => isCaveat(one) && one.words === claim.words),
+      ),
+  );
+
   return readings.flatMap(([screen, reading]) => {
+    if (screen.form === 'issue' && screen.text === '' && hasOnlyCaveat) return [];
     const givesVerdict = screen.command !== 'history';
     const objections = [
       ...falseClaims(reading, truth),

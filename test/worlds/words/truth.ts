@@ -65,6 +65,11 @@ export function canCreateTable(site: Site, replicas: number): boolean {
 export const resultsWithout = (site: Site, host: string): ClientResults =>
   clientResults(afterHeartbeats(withDeadMachine(site, host), 600_000));
 
+/** A node that has just started is back once the leader has heard of it, or a command can ask it. */
+export const isBack = (site: Site, node: Node): boolean =>
+  listens(site, node) &&
+  (isListedAlive(site, node) || !(site.hidden.ssh.includes(node.host) || site.hidden.answers.includes(node.key)));
+
 /** A failure that comes right now finds these nodes not back yet. */
 export const withoutStartingNodes = (site: Site): Site =>
   site.nodes
