@@ -275,7 +275,7 @@ function handVerdict(report: RunReport): string | null {
   if (isFailedOutcome(outcome)) return null;
   if (mode === 'diagnose') {
     return diagnoses.length === 0
-      ? `${cluster} ${report.assessment?.state === 'healthy' && findings.length === 0 ? 'is healthy' : 'has no unhealthy node'}.`
+      ? `${cluster} ${report.assessment?.state === 'healthy' && findings.length === 0 && report.assessment?.caveat === undefined ? 'is healthy' : 'has no unhealthy node'}.`
       : unhealthyVerdict(report);
   }
   if (mode === 'logs') return `${plural(logs.length, 'log')} of ${cluster} read.`;
