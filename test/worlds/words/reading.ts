@@ -147,7 +147,7 @@ const RUN =
   'The (?:upgrade to (?<release>[\\d.]+\\d)|deploy) (?<state>stopped|is in progress),?(?: at nodes? (?<first>\\d+)(?:–(?<last>\\d+))? of (?<total>\\d+)| before its first node| before its first step| at the step "[^"]*")?';
 const NODES = '(?:[Aa]ll )?(?:(?:\\d+ of )?\\d+|[Tt]he) (?:FE|BE)s?';
 const CHANGES =
-  '(?:adds|upgrades|restarts|starts|changes|switches|restores|takes|creates|recreates|asks|ends|finishes) .*';
+  '(?:adds|runs|upgrades|restarts|starts|changes|switches|restores|takes|creates|recreates|asks|ends|finishes) .*';
 
 const OPENING: readonly Rule[] = [
   rule(`${CLUSTER} cannot take reads or writes: (?<cause>.*)`, groups => [...both('fails'), ...because(groups)]),
@@ -213,6 +213,7 @@ const OPENING: readonly Rule[] = [
   rule('\\d+ health checks? (?:warns?|fails?): .*|Some health checks had no data'),
   rule(`(?:Slow to answer|No free connection|The FE answers with an error): ${HOSTS}`),
   rule(`(?:${CLUSTER}: )?Docker on ${HOST} did not answer within \\d+ s, so its containers are unknown`),
+  rule(`starrocks-[\\w-]+ on ${HOST} cannot be \\w+ now: .*`),
   rule('Deploy to finish it(?:, or revert)?|Wait until it ends'),
 ];
 
