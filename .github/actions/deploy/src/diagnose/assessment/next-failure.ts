@@ -44,7 +44,7 @@ export function impactIfMachineFails(
     return notKnown(frontends.includes('up') ? 'no FE shows a leader' : 'no FE answers');
   }
 
-  const ofFrontends = effectOnFrontends(address, facts);
+  const ofFrontends = [...effectOnFrontends(address, facts), ...effectOfOtherBlacklists(address, facts)];
   const ofBackends = effectOnBackends(address, facts);
   const worst = worstImpact([
     ...ofFrontends,
@@ -56,7 +56,7 @@ export function impactIfMachineFails(
   return worst.severity === 'loads' && isEmptyTableSet(now.writes.failing) ? (doubt ?? worst) : worst;
 }
 
-function effectOnFrontends(address: string, { quorum, frontends, backends }: AssessmentFacts): MachineFailureImpact[] {
+function effectOnFrontends(address: string, { quorum, frontends }: AssessmentFacts): MachineFailureImpact[] {
   const isLeader = frontends.some(frontend => frontend.address === address && frontend.role === 'LEADER');
   if (!isLeader && quorum.votersWith('possible').every(voter => voter.address !== address)) return [];
   if (quorum.voters.length === 1) return [{ severity: 'outage', why: 'outage: no other FE can lead' }];
@@ -70,10 +70,19 @@ function effectOnFrontends(address: string, { quorum, frontends, backends }: Ass
     return [{ severity: 'outage', why: `outage: ${left} of ${rest.voters.length} voting FEs left` }];
   }
   if (!rest.holdsWith('serving')) return [notKnown('an FE may be down')];
-  // The FEs that are left, and a new leader among them, go by their own blacklists.
-  if (backends.some(({ blacklistedFor }) => blacklistedFor.reads === 'maybe')) return [notKnown('blacklists differ')];
   // A machine that fails closes no connection, so the followers first wait for `bdbje_heartbeat_timeout_second`.
   return isLeader ? [{ severity: 'pause', why: 'about 60 s without a leader' }] : [];
+}
+
+/** The FEs that are left, and a new leader among them, go by their own blacklists. No FE uses a dead BE anyway. */
+function effectOfOtherBlacklists(address: string, facts: AssessmentFacts): MachineFailureImpact[] {
+  if (facts.frontends.every(frontend => frontend.address !== address)) return [];
+  if (facts.hasUnreadBlacklist) return [notKnown('blacklists not seen')];
+
+  const differ = facts.backends.some(
+    ({ row, blacklistedFor }) => row?.alive === true && blacklistedFor.reads === 'maybe',
+  );
+  return differ ? [notKnown('blacklists differ')] : [];
 }
 
 function effectOnBackends(address: string, facts: AssessmentFacts): MachineFailureImpact[] {
