@@ -24,6 +24,8 @@ const OLDER = { release: '0.10.0', commit: '6d2b1d24' };
 const TARGETS = { shareOfStatements: 0.1, timesTheSteps: 1.25 };
 /** In a younger cluster, a restart waits until StarRocks has copied its own tables. */
 const LEAST_AGE_MS = 600_000;
+/** A restarted BE counts for others only after its second tablet report, and it reports once a minute. */
+const TWO_REPORTS_MS = 130_000;
 const STATEMENT_OF_CLIENT = new RegExp(
   `^(INSERT INTO|SELECT COUNT\\(DISTINCT id\\) AS found FROM) ${CLIENT_DATABASE.slice(0, 12)}`,
 );
@@ -72,6 +74,7 @@ export async function* patchUpgradeCost(): AsyncGenerator<string> {
       const today = join(folder, 'index.cjs');
       yield* costLines(`round ${round}, the way back`, await costOfChange(stage, today, from));
 
+      await sleep(isReal ? TWO_REPORTS_MS : 0);
       const now = await costOfChange(stage, today, to);
       yield* costLines(`round ${round}, today`, now);
       yield `statements: ${(now.statements.length / before.statements.length).toFixed(3)} of ${OLDER.release}'s (target: at most ${TARGETS.shareOfStatements})`;
