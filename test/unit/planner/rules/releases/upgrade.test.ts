@@ -3,7 +3,6 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
-import { checkpointMetadataBeforeReleaseChangeRule } from '#deploy/planner/rules/releases/upgrade.ts';
 import { updateFeData, withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
@@ -185,7 +184,7 @@ describe('an upgrade', () => {
       decideNext(buildView({ desired, world, request: everything, progress }));
     const IMAGE_WAIT = { kind: 'wait', limit_key: 'image' };
 
-    it('the BEs go on', () => {
+    it('the first BE goes on', () => {
       expect(decide(patched, worldBefore(patched, 'starrocks-be'))).toMatchObject({
         steps: [{ action: 'upgrade', service: 'starrocks-be' }],
       });
@@ -195,11 +194,13 @@ describe('an upgrade', () => {
       expect(decide(patched, worldBefore(patched, 'starrocks-fe'))).toMatchObject(IMAGE_WAIT);
     });
 
-    it('the BEs wait too if an FE is down, because it could start with the new release', () => {
-      const world = stopped(worldBefore(patched, 'starrocks-be') ?? running, '10.0.0.3', 'starrocks-fe');
-      const view = buildView({ desired: patched, world, request: everything, progress });
+    it('the last BE waits, because after it an FE that is down would start with the new release', () => {
+      const upgrades = simulateRun(patched, meets(patched, deployed(three)), everything).waves.filter(({ steps }) =>
+        steps.some(step => step.action === 'upgrade' && step.service === 'starrocks-be'),
+      );
 
-      expect(checkpointMetadataBeforeReleaseChangeRule(view)).toMatchObject(IMAGE_WAIT);
+      const decisions = upgrades.map(({ worldBefore: world }) => decide(patched, world));
+      expect(decisions).toMatchObject([{ kind: 'wave' }, { kind: 'wave' }, IMAGE_WAIT]);
     });
 
     it('the BEs wait too if the series changes', () => {

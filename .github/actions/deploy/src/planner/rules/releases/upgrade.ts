@@ -1,3 +1,4 @@
+import { maxBackendsUnavailable } from '../../world/gates/stopping-backends.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type Advice, anyOf, DEPLOY, way } from '#compiler/health/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
@@ -364,7 +365,7 @@ export const restoreBalancingAfterReleaseChangeRule: Rule = view =>
 /**
  * Has the leader write a metadata image, from which a newer release starts if it cannot replay the journal. This
  * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
- * Only the BEs of a patch upgrade go on meanwhile.
+ * Only the first BEs of a patch upgrade go on meanwhile.
  * An FE loads the last image to write the next. So in the rollback of an unfinished upgrade, the new image also proves
  * that the old leader's release can still load the metadata.
  */
@@ -384,11 +385,13 @@ const isPatchUpgrade = (view: ClusterView): boolean =>
   );
 
 /**
- * Whether the BEs may change their release before the image is there. They can go back by a patch at any time. Every FE
- * must serve, because an FE that is down or new may get the declared release as soon as the last BE has it.
+ * Whether the next BEs may change their release before the image is there. They can go back by a patch at any time. The
+ * last wave must wait: once every BE has the release, an FE that is down or new gets it too, also in a later run.
  */
-const mayWriteImageBesideBackends = (view: ClusterView): boolean =>
-  isPatchUpgrade(view) && nodesOfOtherRelease(view, view.backends).length > 0 && view.frontends.every(isServing);
+function mayWriteImageBesideBackends(view: ClusterView): boolean {
+  const widestWave = Math.max(1, maxBackendsUnavailable(view.desired));
+  return isPatchUpgrade(view) && nodesOfOtherRelease(view, view.backends).filter(isServing).length > widestWave;
+}
 
 /** An upgrade has had its image if an FE already runs the new release. A stranded FE fails to write one. */
 function isImageUselessOrImpossible(view: ClusterView): boolean {
