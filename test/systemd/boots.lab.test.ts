@@ -251,6 +251,20 @@ describeUnless(obstacle, 'the boot units under systemd', () => {
       await comesUp(ALL);
     });
 
+    it('the start unit leaves an empty disk alone after a shutdown too, and does not wait for an emptied log disk', async () => {
+      await shutDown();
+      detach('data');
+      mkdirSync(onDisk('data'));
+      rmSync(onDisk('logs/be'), { recursive: true });
+      await machine.boot();
+      await isMounted('/data');
+      await startUnitTriesAgain();
+      expect([await running(), await machine.run('ls -A /data')]).toEqual(['bystander', '']);
+
+      await machine.run('cp -a /disks/data.away/. /data && rm -r /disks/data.away');
+      await comesUp(ALL);
+    });
+
     it('a node that restarts during the shutdown starts after the boot', async () => {
       await intercept('docker', '[ "$1" != stop ] || { real restart "$2" && sleep 1; }; real "$@"');
       expect(await shutDown()).toEqual(['be', 'be', 'fe', 'fe']);

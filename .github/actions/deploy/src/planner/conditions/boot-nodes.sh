@@ -52,10 +52,10 @@ has_disks() {
 # A disk may be gone for good. The node then starts as Docker would have started it, and checks its data by itself.
 has_waited_enough() { [ "$(systemctl show --property NRestarts --value starrocks-ha-start)" -ge "$tries_for_disks" ] 2>/dev/null; }
 
-# has_sources ID: Docker would create each missing one as a folder, also on a new disk where a file belongs
-has_sources() {
-  sources_of "$1" | while read -r source; do
-    timeout 5 test -e "$source" || { echo "waiting for $source"; exit 1; }
+# has_env_files ID: without them the disk of deploy_dir is missing or new, and Docker would create folders in their place
+has_env_files() {
+  sources_of "$1" | grep '\.env$' | while read -r file; do
+    timeout 5 test -f "$file" || { echo "waiting for $file"; exit 1; }
   done
 }
 
@@ -64,9 +64,9 @@ start_if_due() {
   state=$(ask_docker inspect --format '{{.State.StartedAt}}{{if .State.Error}} failed{{end}}' "$1") || return 1
   if [ "${state#* }" = failed ]; then
     # Docker tries only once, which fails without the disk of deploy_dir.
-    has_sources "$1" && docker start "$1" || return 1
+    has_env_files "$1" && docker start "$1" || return 1
   elif was_stopped_by_shutdown "$1" "$state"; then
-    { has_disks "$1" || has_waited_enough; } && docker start "$1" || return 1
+    { has_disks "$1" || has_waited_enough; } && has_env_files "$1" && docker start "$1" || return 1
   fi
   rm -f "$notes/$1"
 }
