@@ -108,7 +108,7 @@ it('the probe notices an FE that refuses new clients, although the kept session 
 it('no kept session holds up an FE that the run stops', async () => {
   const { fe, sessions, ask } = await feOfRun();
   await Promise.all([ask(), ask(), ask(), ask()]);
-  await expect.poll(fe.open).toBe(2);
+  await expect.poll(fe.open).toBe(3);
 
   sessions.closeAt(ADDRESS);
 

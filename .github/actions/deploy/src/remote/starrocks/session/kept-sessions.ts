@@ -6,8 +6,8 @@ import { SqlFailure } from './sql-failure.ts';
 /** Statements that leave nothing behind in their session. */
 const LEAVES_NO_TRACE = /^(?:ADMIN |SHOW |SELECT |(?:ADD|DELETE) (?:BACKEND|COMPUTE NODE) BLACKLIST )/;
 
-/** An observation asks each FE two questions at the same time. Further sessions would only use up its connections. */
-const MOST_IDLE_PER_FE_AND_VARIABLES = 2;
+/** An observation asks each FE two questions at the same time, and a wait a third. More would only use up its connections. */
+const MOST_IDLE_PER_FE = 3;
 
 interface IdleSession {
   /** The statement that has set its variables. */
@@ -57,12 +57,10 @@ export class KeptSessions {
   }
 
   #keep(address: string, settings: SessionSettings, session: FeLoginResult): void {
-    const idle = this.#idleByAddress.get(address) ?? [];
-    const variables = sessionStatement(settings);
-    const hasEnough = idle.filter(other => other.variables === variables).length >= MOST_IDLE_PER_FE_AND_VARIABLES;
+    const idle = [...(this.#idleByAddress.get(address) ?? []), { variables: sessionStatement(settings), session }];
 
-    if (hasEnough) session.sql.close();
-    else this.#idleByAddress.set(address, [...idle, { variables, session }]);
+    for (const oldest of idle.slice(0, -MOST_IDLE_PER_FE)) oldest.session.sql.close();
+    this.#idleByAddress.set(address, idle.slice(-MOST_IDLE_PER_FE));
   }
 
   /** Wraps the session, and keeps it afterwards only if it is as good as a new one. */
