@@ -33,6 +33,7 @@ const WITHOUT_EPILOGUE: Readonly<Record<string, string>> = {
   'monitoring.sandbox': 'it ends without a quorum',
   'move-data.lab': DISKS_IN_MEMORY,
   'node-and-npm.sandbox': 'its independent tests repeat the first deploy of `install` with other versions of Node',
+  'other-ci.sandbox': 'it ends with a cluster.yaml that a deploy refuses',
   'real-run.lab': NO_CLUSTER,
   'recover.lab': 'it ends with two leaders',
   'release.sandbox': 'it ends with a BE that does not start',
