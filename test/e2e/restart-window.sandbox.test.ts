@@ -10,6 +10,7 @@ import * as windowClock from '#deploy/run/window-clock.ts';
 import { manualPage, shBlock } from '../check/examples.ts';
 import { codesOf, laterOf, problemsOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
+import { epilogue } from './epilogue.ts';
 import { typeInTerminal } from './manual-terminal.ts';
 
 /* The clock of the runs is set to noon or to the night. Each test continues from the one before. */
@@ -192,3 +193,5 @@ it('a restart by hand does not wait', async () => {
   });
   expect([report.outcome, restartCount(report)]).toEqual(['changed', 1]);
 });
+
+epilogue(() => cluster);

@@ -118,7 +118,7 @@ describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('the command %s'
     const report = await run(mode, world);
     expect(report.outcome).toBe(mode === 'drift' || mode === 'diagnose' ? 'differs' : 'failed');
     expect(said(report)).toMatch(
-      /Reach cluster-wide connection limit, qe_max_connection=50.*restart --service starrocks-fe/,
+      /Reach cluster-wide connection limit, qe_max_connection=50.*restart (--hosts \S+ )?--service starrocks-fe/,
     );
   });
 

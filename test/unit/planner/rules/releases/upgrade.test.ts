@@ -104,6 +104,7 @@ function halfway(desired: typeof newer, world: World, until: (step: Step) => boo
 
 describe('an upgrade', () => {
   const noted = [1, 2, 3].map(at => `save the tablet balancing settings on 10.0.0.${at}`);
+  const deleted = noted.map(title => title.replace('save the', 'delete the saved'));
 
   it('goes through BEs, followers and then the leader, with tablet balancing off throughout', () => {
     expect(story(newer, running)).toEqual([
@@ -121,7 +122,7 @@ describe('an upgrade', () => {
       ['switch tablet balancing off'],
       ['upgrade starrocks-fe on 10.0.0.1'],
       ['restore tablet balancing'],
-      noted.map(title => title.replace('save the', 'delete the saved')),
+      deleted,
     ]);
   });
 
@@ -277,7 +278,7 @@ describe('an upgrade', () => {
 
   it('restores the balancing settings if a run was killed right before its end', () => {
     const killed = withSaved(withSwitches(deployed(newer), none), usual);
-    expect(story(newer, killed)).toEqual([['restore tablet balancing'], noted]);
+    expect(story(newer, killed)).toEqual([['restore tablet balancing'], deleted]);
   });
 
   it('restores the balancing settings of a killed run before the next restart, which needs tablet repair', () => {
@@ -285,7 +286,7 @@ describe('an upgrade', () => {
     const killed = withSaved(withSwitches(deployed(newer), none), usual);
     expect(story(changed, killed).slice(1)).toEqual([
       ['restore tablet balancing'],
-      noted,
+      deleted,
       ['restart starrocks-be on 10.0.0.1'],
     ]);
   });
