@@ -111,7 +111,10 @@ describe("changing root's password", () => {
 
   it('writes a run record, and neither record nor report holds a password or its hash', async () => {
     const report = await run();
-    expect(JSON.parse(records.join())).toMatchObject({ mode: 'password', outcome: 'changed', actor: 'ada' });
+    expect(records.map(record => JSON.parse(record))).toMatchObject([
+      { mode: 'password', outcome: 'started', actor: 'ada' },
+      { mode: 'password', outcome: 'changed', actor: 'ada' },
+    ]);
     const told = JSON.stringify([report, records]);
     expect([OLD, NEW].flatMap(one => [...formsOf(one), passwordHash(one)]).filter(one => told.includes(one))).toEqual(
       [],
