@@ -245,6 +245,12 @@ describe('not seen is neither down nor fine', () => {
     });
   });
 
+  it('a new machine does not prove that no cluster runs on those that did not answer', () => {
+    const { hosts, ...world } = emptyWorld(three);
+    const unseen = { ...world, hosts: { ...hosts, [at(1)]: unknownWithReason('it does not answer') } };
+    expect(assess(unseen)).toMatchObject({ state: 'unknown', reads: { answer: 'unknown' } });
+  });
+
   it('a cluster before its first deploy has no trouble', () => {
     expect(assess(emptyWorld(three))).toMatchObject({ state: 'not-deployed', verdict: [] });
   });

@@ -176,8 +176,8 @@ function assessUnseenCluster(v: ClusterView, work: UnfinishedWork | null): Asses
     return unknownAssessment(desired.cluster, `its machines belong to the cluster ${otherCluster}`);
 
   const unknown = unknownAssessment(desired.cluster, 'no FE was reached');
-  if (!frontends.some(wasNodeNeverDeployed))
-    return { ...unknown, verdict: [...unknown.verdict, ...sentencesOfWork(work)] };
+  const mayExist = !frontends.some(wasNodeNeverDeployed) || frontends.some(({ machine }) => machine === null);
+  if (mayExist) return { ...unknown, verdict: [...unknown.verdict, ...sentencesOfWork(work)] };
 
   const nothing = { answer: 'no', failing: 'all', at_risk: [] } as const;
   const verdict = sentencesOfWorkAlone(`${desired.cluster}:`, work);
