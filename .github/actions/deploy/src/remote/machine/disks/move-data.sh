@@ -134,6 +134,7 @@ claim_folder() {
     [ "$2" = early ] || [ "$1" = starrocks-fe ] || refuse_move "the copy in $4 is gone: is its disk mounted?"
     mkdir -p "$4" || refuse_move "$4 cannot be written"
     { chmod --reference="$3" "$4" && chown --reference="$3" "$4"; } || refuse_move "$4 cannot get the owner of $3"
+    close_folder "$4"
     inherit_own "$3" "$4"
     printf 'from %s\naside %s\n' "$3" "$(name_for_old_folder "$3")" | put "$4/$copy_note" || refuse_move "$4 cannot be written"
   fi

@@ -64,8 +64,8 @@ record_first_names() {
 # log shipper, so only `doctor --fix` closes it.
 
 # close_folder FOLDER: creates it if it is missing. Its group and its ACL keep their rights. If this fails, Docker creates the
-# folder, and `doctor` warns of it.
-close_folder() { { mkdir -p "$1" && chmod o= "$1"; } 2>/dev/null || :; }
+# folder, and `doctor` warns of it. A folder with the sticky bit is shared with other accounts.
+close_folder() { { mkdir -p "$1" && [ ! -k "$1" ] && chmod o= "$1"; } 2>/dev/null || :; }
 
 # is_new_node_folder STATE USE FOLDER: a deploy leaves notes in both copies of a node's state before its first start
 is_new_node_folder() {
