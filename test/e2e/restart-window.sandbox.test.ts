@@ -119,6 +119,29 @@ it('restarts pause between two nodes when the window closes, and end in the next
   expect(await scheduledRun()).toContain('no approved step waits');
 });
 
+it('a `stop` ends the approval, so that the night does not start the node again', async () => {
+  declare('stopped');
+  await cluster.deploy();
+  const node = { reason: 'a test', hosts: [cluster.host(2).address], service: 'starrocks-be' };
+  await cluster.run('stop', node);
+
+  setClock(opensAtMs);
+  expect(await scheduledRun()).toContain('no approved step waits');
+
+  vi.restoreAllMocks();
+  await cluster.run('start', node);
+});
+
+it('a freeze ends the approval, also for a clone that has not seen the freeze', async () => {
+  await cluster.deploy();
+  declare('stopped', { restart_window: 'never' });
+  await cluster.deploy();
+
+  declare('stopped');
+  setClock(opensAtMs);
+  expect(await scheduledRun()).toContain('no approved step waits');
+});
+
 it('a deploy that is held to a plan leaves no other steps for the night', async () => {
   declare('c');
   const { approval } = await cluster.run('plan');

@@ -47,7 +47,10 @@ interface Rest {
 /** Call this at the end of a run. It does nothing without `restart_window`. @throws DeployError */
 export async function settleRestartWindow(run: Run): Promise<void> {
   const { options, state } = run;
-  if (options.desired.cluster.restart_window === undefined || options.request.intent !== 'converge') return;
+  if (options.desired.cluster.restart_window === undefined) return;
+
+  await endOverruledApproval(run);
+  if (options.request.intent !== 'converge') return;
   if (options.signal.aborted || state.explicitOutcome !== null) return;
 
   const rest = planRest(run);
@@ -184,6 +187,24 @@ async function saveApproval({ options, machines, state }: Run, approval: Approva
   if (options.windowUse === 'only-waiting' && !hasRestarted) return;
 
   await writeWindowRecord(options, machines, waitingStepsIn(opening, approval));
+}
+
+/**
+ * Ends an approval that a person has overruled, by a `stop`, a freeze, or the deploy of another commit. The scheduled run
+ * would start the stopped nodes again, and a timer may have a clone that has not seen the newer commit.
+ */
+async function endOverruledApproval({ options, machines, state }: Run): Promise<void> {
+  const hasBegun = state.records.some(({ outcome }) => outcome !== 'not-begun');
+  const isStop = options.mode === 'stop' && hasBegun;
+  const isFreeze = options.desired.cluster.restart_window === FREEZE && state.plan !== null && !hasFailed(state);
+  const isDeploy = isRealDeploy(options) && (hasBegun || isFreeze);
+  if (options.signal.aborted || !(isStop || isDeploy)) return;
+
+  const record = await readApprovalRecord(options, machines);
+  if (record === null || (isDeploy && !isFreeze && (await isForThisCheckout(options, record)))) return;
+
+  await writeWindowRecord(options, machines, null);
+  if (isStop) updateRunState(state, { notes: ['The steps that waited for the restart window now need a new deploy.'] });
 }
 
 /**

@@ -23,8 +23,11 @@ import { postponeChanges, type Rule } from '../rule.ts';
 
 const isWindowClosed = ({ request, rows }: ClusterView): boolean => request.isWindowClosed === true && rows !== null;
 
-/** A new container has its release at once, although StarRocks shows the old one until the next heartbeat. */
-const hasMixedReleases = memoize(({ desired, frontends, backends }: ClusterView): boolean => {
+/** A release change saves the balancing settings before its first node, and deletes them after its last one works. */
+const hasReleaseChangeBegun = memoize(({ desired, frontends, backends }: ClusterView): boolean => {
+  if (frontends.some(({ machine }) => machine?.fe.state.settings_before_upgrade != null)) return true;
+
+  // A new container has its release at once, although StarRocks shows the old one until the next heartbeat.
   const releases = [...frontends, ...backends].flatMap(node =>
     node.container?.image === node.service.image ? desired.version : (releaseAt(node) ?? []),
   );
@@ -32,7 +35,8 @@ const hasMixedReleases = memoize(({ desired, frontends, backends }: ClusterView)
 });
 
 /** A release change waits as a whole until its first node has changed. Then it goes on, forward or back. */
-export const mustReleaseChangeWait = (view: ClusterView): boolean => isWindowClosed(view) && !hasMixedReleases(view);
+export const mustReleaseChangeWait = (view: ClusterView): boolean =>
+  isWindowClosed(view) && !hasReleaseChangeBegun(view);
 
 /** Whether a deploy must leave this node running for now. */
 export function waitsForWindow(view: ClusterView, node: FeNode | BeNode): boolean {
@@ -40,7 +44,7 @@ export function waitsForWindow(view: ClusterView, node: FeNode | BeNode): boolea
 
   // No client reads from a BE that has given up all its tablets.
   const isDrained = !isFrontend(node) && !isComputeNode(node) && holdsNoTablets(node);
-  const holdsUpReleaseChange = hasMixedReleases(view) && releaseAt(node) !== view.desired.version;
+  const holdsUpReleaseChange = hasReleaseChangeBegun(view) && releaseAt(node) !== view.desired.version;
   return !isDrained && !holdsUpReleaseChange;
 }
 
