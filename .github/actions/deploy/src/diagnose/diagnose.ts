@@ -48,6 +48,7 @@ import {
   adviceForGoneMachine,
   isMajorityLost,
   lostMajorityProblem,
+  mayHoldLastMetadata,
   recoveringFrontend,
 } from '../planner/world/recovery/lost-majority.ts';
 import type { CalledLost } from '../planner/world/recovery/surviving-metadata.ts';
@@ -439,7 +440,7 @@ const silentMachine = (host: CompiledHost, v: ClusterView): Omit<UnreachedCause,
     : 'The machine does not answer over SSH: it is down, or its network is.',
   advice: anyOf(
     manualWay('Look at the machine’s console.', 'reconnect'),
-    way`If it is away for a while, set ${yamlLine('maintenance', true)} for it.`,
+    mayHoldLastMetadata(v, host) ? null : way`If it is away for a while, set ${yamlLine('maintenance', true)} for it.`,
     adviceForGoneMachine(v, host),
   ),
 });

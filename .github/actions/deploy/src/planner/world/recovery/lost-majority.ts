@@ -124,11 +124,15 @@ export function lostMajorityProblem(v: ClusterView, calledLost = NOBODY): Refusa
   );
 }
 
+/** Whether this machine has an FE, and no other FE with metadata was seen. */
+export const mayHoldLastMetadata = (v: ClusterView, { fe }: CompiledHost): boolean =>
+  fe !== null && v.rows === null && survivorsOf(v).length === 0;
+
 /** Returns what to do if this silent machine never returns. */
-export const adviceForGoneMachine = (v: ClusterView, { address, fe }: CompiledHost): Advice =>
-  fe !== null && v.rows === null && survivorsOf(v).length === 0
-    ? anyOf(adviceToFindMetadata(v), replaceGoneMachine(address), adviceToRestoreCluster(v))
-    : replaceGoneMachine(address);
+export const adviceForGoneMachine = (v: ClusterView, host: CompiledHost): Advice =>
+  mayHoldLastMetadata(v, host)
+    ? anyOf(adviceToFindMetadata(v), replaceGoneMachine(host.address), adviceToRestoreCluster(v))
+    : replaceGoneMachine(host.address);
 
 /**
  * Whether all followers that have metadata have run for longer than a start takes, and have elected nobody. A follower
