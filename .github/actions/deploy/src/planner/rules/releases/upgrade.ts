@@ -1,4 +1,3 @@
-import { maxBackendsUnavailable } from '../../world/gates/stopping-backends.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type Advice, anyOf, DEPLOY, way } from '#compiler/health/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
@@ -19,6 +18,7 @@ import {
   unhealthyTabletsAtRunStart,
 } from '../../world/cluster-view.ts';
 import { tabletsThatNeedBackend } from '../../world/gates/needed-replicas.ts';
+import { maxBackendsUnavailable } from '../../world/gates/stopping-backends.ts';
 import {
   isContainerRunning,
   isCrashLooping,
