@@ -88,5 +88,6 @@ const outcomes: Readonly<Record<RunOutcome, true>> = {
 it('action.yml documents every value of the output `outcome`', () => {
   const { outputs } = parse(readFileSync('.github/actions/deploy/action.yml', 'utf8'));
   const named = [...outputs.outcome.description.matchAll(/`([a-z]+)`/g)].map(([, name]) => name);
-  expect(named.toSorted()).toEqual(Object.keys(outcomes).toSorted());
+  // A scheduled job without due steps starts no run, and ends as `idle`.
+  expect(named.toSorted()).toEqual([...Object.keys(outcomes), 'idle'].toSorted());
 });
