@@ -41,7 +41,7 @@ export function bundledCompiler(): { readonly path: string; readonly remove: () 
     bundle: true,
     platform: 'node',
     format: 'cjs',
-    loader: { '.sh': 'text', '.lua': 'text' },
+    loader: { '.sh': 'text', '.lua': 'text', '.md': 'text', '.yml': 'text' },
     external: ['*.node', 'cpu-features'],
     logLevel: 'error',
   });
