@@ -236,11 +236,13 @@ it('every Vitest project is run by an npm test script', async () => {
   const { default: config } = await import('../vitest.config.ts');
   const kinds = config.test?.projects?.map(project => (project as { test: { name: string } }).test.name);
   const projectsOf = (name: string) => [...scripts[name].matchAll(/--project ([\w-]+)/g)].map(([, kind]) => kind);
-  const parts = Object.keys(scripts).filter(name => /^test\b/.test(name) && name !== 'test:ci');
+  const shortcuts = ['test:ci', 'test:unit'];
+  const parts = Object.keys(scripts).filter(name => /^test\b/.test(name) && !shortcuts.includes(name));
   // `test:vm` starts Vitest from a program, which first builds the disk and closes the network.
   const [, projectOfVms] =
     /'--project',\s+'([\w-]+)'/.exec(readFileSync(scripts['test:vm'].split(' ')[2], 'utf8')) ?? [];
   expect([...parts.flatMap(projectsOf), projectOfVms].toSorted()).toEqual(kinds?.toSorted());
   // It adds these to `npm test`.
   expect(projectsOf('test:ci')).toEqual(projectsOf('test:equipped'));
+  expect(projectsOf('test')).toEqual(expect.arrayContaining(projectsOf('test:unit')));
 });
