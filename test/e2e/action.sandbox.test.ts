@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Sandbox } from '../sandbox/sandbox.ts';
+import { withStarrocks } from './cluster-yaml.ts';
 import { Project } from './project.ts';
 
 /** Runs the committed bundle as GitHub's runner does, with inputs in the environment and outputs in files. */
@@ -14,9 +15,7 @@ let runner: string;
 beforeAll(async () => {
   sandbox = await Sandbox.start({ hosts: 1, first: 141, env: { STANDIN_SPEED: '4' } });
   project = new Project(sandbox.privateKey);
-  project.compile(
-    sandbox.clusterYaml('default_replication_num: 1\n').replace('version: 3.3.18', 'version: 3.3.18, password: true'),
-  );
+  project.compile(withStarrocks(sandbox.clusterYaml('default_replication_num: 1\n'), { password: true }));
   runner = mkdtempSync(join(tmpdir(), 'starrocks-ha-runner-'));
 });
 

@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { removeFolder } from '../remove-folder.ts';
 import { describeWithPrometheus, Prometheus } from './prometheus.ts';
 
@@ -15,7 +16,7 @@ const ADDRESS = '127.0.71.1';
 const RECEIVER = 8099;
 
 const text = `cluster: sandbox
-starrocks: { version: 4.1.8 }
+starrocks: { version: ${RECOMMENDED_RELEASE} }
 master_host: ${ADDRESS}
 default_replication_num: 1
 hosts: [${ADDRESS}]

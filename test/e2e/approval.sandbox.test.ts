@@ -2,7 +2,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { encodeApproval } from '#deploy/run/approval.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
+import { withStarrocks } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
+import { OLDEST_RELEASE } from './played-releases.ts';
 import { Project } from './project.ts';
 
 /** After a person has approved a plan, main or the machines change. */
@@ -44,7 +46,7 @@ describe('a deploy that waited for its approval', () => {
   it.each<[string, () => string]>([
     ['gives a BE another location label', () => wanted('', ', labels: { location: "rack:r9" }')],
     ['allows outages', () => wanted('allow_outage: true\n')],
-    ['takes what is refused', () => wanted().replaceAll('3.3.18', '3.5.6')],
+    ['takes what is refused', () => withStarrocks(wanted(), { version: OLDEST_RELEASE })],
     ['waits shorter', () => wanted('timeouts: { drain: 10 }\n')],
   ])(
     "is superseded and runs no step if main meanwhile %s, even when no machine's files change",

@@ -16,7 +16,7 @@ import { formsOf } from './secret-forms.ts';
 const KEYS = { BACKUP_ID: 'of-a-test', BACKUP_KEY: 'secret/of the+bucket' };
 
 /** All data goes into a bucket, as a person does it in a terminal. The tests build on one another. */
-const cluster = await clusterInSandbox({ version: '4.1.8', env: { STANDIN_TABLES: 'none' } });
+const cluster = await clusterInSandbox({ env: { STANDIN_TABLES: 'none' } });
 let s3: S3Server;
 let watch: ArgvWatch;
 /** The output of all commands in this file. */
@@ -31,7 +31,6 @@ beforeAll(async () => {
   });
   cluster.project.env = { ...KEYS };
   cluster.declare({
-    version: '4.1.8',
     more: {
       monitoring: { host: cluster.host(1).address },
       backup: {

@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 
 type Yaml = Readonly<Record<string, unknown>>;
 
@@ -16,7 +17,7 @@ export interface Machines {
 }
 
 export interface ClusterOptions {
-  /** `3.3.18` by default. */
+  /** The recommended release by default. */
   readonly version?: string;
   /** Whether root has a password. */
   readonly password?: boolean;
@@ -40,7 +41,7 @@ export const LAB_DEFAULTS = {
 export function clusterYaml(machines: Machines, options: ClusterOptions = {}): string {
   const hosts = options.hosts ?? machines.hosts;
   const { bastion = null } = machines;
-  const { version = '3.3.18', password = false } = options;
+  const { version = RECOMMENDED_RELEASE, password = false } = options;
   return stringify({
     cluster: 'lab',
     starrocks: { version, ...(password ? { password } : {}) },
@@ -56,6 +57,12 @@ export function clusterYaml(machines: Machines, options: ClusterOptions = {}): s
     ),
     ...options.more,
   });
+}
+
+/** Replaces the line `starrocks` in a text of `Sandbox.clusterYaml`. */
+export function withStarrocks(text: string, options: Pick<ClusterOptions, 'version' | 'password'>): string {
+  const { version = RECOMMENDED_RELEASE, password = false } = options;
+  return text.replace(/^starrocks: .*$/m, `starrocks: { version: ${version}${password ? ', password: true' : ''} }`);
 }
 
 /** A key of `more` replaces that of `base`, but `ssh` and `be_conf` keep the lines of both. */

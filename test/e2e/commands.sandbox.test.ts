@@ -20,8 +20,10 @@ import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { becomes } from './cluster.ts';
+import { withStarrocks } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { lockedKey } from './locked-key.ts';
+import { OLDEST_RELEASE } from './played-releases.ts';
 import { Project } from './project.ts';
 import { formsOf, keyForms } from './secret-forms.ts';
 
@@ -53,9 +55,9 @@ const forms = (): readonly string[] => [
 ];
 
 beforeAll(async () => {
-  sandbox = await Sandbox.start({ hosts: 3, first: 181, env: { STANDIN_SPEED: '4' } });
+  sandbox = await Sandbox.start({ hosts: 3, first: 181, version: OLDEST_RELEASE, env: { STANDIN_SPEED: '4' } });
   project = new Project(sandbox.privateKey);
-  project.compile(sandbox.clusterYaml().replace('version: 3.3.18', 'version: 3.3.18, password: true'));
+  project.compile(withStarrocks(sandbox.clusterYaml(), { version: OLDEST_RELEASE, password: true }));
   project.commit('three machines');
   runner = mkdtempSync(join(tmpdir(), 'starrocks-ha-person-'));
   key = lockedKey(sandbox.privateKey, PASSPHRASE);
@@ -170,7 +172,7 @@ describe('the command line, before anything is deployed', () => {
       'password of root': 'ok',
       'host keys': 'ok',
       'all is committed': 'ok',
-      // 3.3 gets no more fixes, so doctor warns.
+      // The oldest series gets no more fixes, so doctor warns.
       'StarRocks release': 'warn',
     });
     for (const address of addresses())

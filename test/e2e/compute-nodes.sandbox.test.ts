@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { column, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
+import { NEXT_PATCH } from './played-releases.ts';
 
 /** Three machines with FEs and BEs; compute nodes run beside the last of them and on two more. */
 const cluster = await clusterInSandbox({ hosts: 5 });
@@ -11,7 +13,11 @@ const CONF = { be_service_threads: '65' };
 
 const address = (index: number): string => cluster.host(index).address;
 
-const declare = (conf: Readonly<Record<string, string>>, hosts = [0, 1, 2, 3, 4], version = '3.3.18'): void =>
+const declare = (
+  conf: Readonly<Record<string, string>>,
+  hosts = [0, 1, 2, 3, 4],
+  version = RECOMMENDED_RELEASE,
+): void =>
   cluster.declare({
     version,
     hosts: hosts.map(index => cluster.host(index)),
@@ -53,7 +59,7 @@ describe('compute nodes', () => {
   });
 
   it('are upgraded after the BEs and before the FEs', async () => {
-    declare(CONF, [0, 1, 2, 3], '3.4.10');
+    declare(CONF, [0, 1, 2, 3], NEXT_PATCH);
     const upgrades = nodes(await cluster.deploy()).filter(title => title.startsWith('upgrade'));
     expect(upgrades.map(title => title.split(' ')[1])).toEqual([
       'starrocks-be',

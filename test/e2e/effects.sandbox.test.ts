@@ -5,7 +5,9 @@ import type { Operation } from '#deploy/planner/world/operation.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { ask } from '../faults/ask.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
+import { withStarrocks } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
+import { OLDEST_RELEASE, SECOND_OLDEST_RELEASE } from './played-releases.ts';
 import { Project } from './project.ts';
 import { traced } from './trace.ts';
 
@@ -32,10 +34,10 @@ function declare(
   names: readonly number[],
   perHost: (index: number) => string = () => '',
   policy = 'timeouts: { query: 60 }\n',
-  starrocks = 'version: 3.3.18',
+  starrocks: Parameters<typeof withStarrocks>[1] = { version: OLDEST_RELEASE },
 ): void {
   const yaml = sandbox.clusterYaml(policy, one => perHost(sandbox.hosts.indexOf(one)), names.map(host));
-  project.compile(yaml.replace('version: 3.3.18', starrocks));
+  project.compile(withStarrocks(yaml, starrocks));
   project.commit('another cluster.yaml');
 }
 
@@ -171,13 +173,13 @@ describe("each operation changes the machines and the node list as the planner's
   const kafka = 'kafka_host: 10.9.9.1\n';
 
   it('when the StarRocks version changes', async () => {
-    declare([0, 1, 2], labelled, kafka, 'version: 3.4.10');
+    declare([0, 1, 2], labelled, kafka, { version: SECOND_OLDEST_RELEASE });
     const kinds = ['stage', 'pull', 'writeSwitches', 'setSwitches', 'createImage', 'copyMetadata', 'activate'];
     expect(new Set(await deployed())).toEqual(new Set([...kinds, ...LEAVES, ...RETURNS]));
   });
 
   it('when root gets its password', async () => {
-    declare([0, 1, 2], labelled, kafka, 'version: 3.4.10, password: true');
+    declare([0, 1, 2], labelled, kafka, { version: SECOND_OLDEST_RELEASE, password: true });
     expect(await deployed({ starrocksPassword: 'of-a-test' })).toContain('setRootPassword');
   });
 });

@@ -68,7 +68,6 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
   // The machines of a sandbox share one disk, and small memory.
   document.deleteIn(['defaults', 'deploy_dir']);
   document.setIn(['defaults', 'resources'], { memory: '2G', fe_heap: '512M' });
-  document.setIn(['starrocks', 'version'], '3.3.18');
   document.set(
     'hosts',
     sandbox.hosts.map(({ address, deployDir }) => ({ address, deploy_dir: deployDir })),

@@ -53,7 +53,6 @@ describe('a first deploy', () => {
     const keystore = join(sandbox.folder, 'keystore.p12');
     const KEYSTORE_PASSWORD = 'hunter $2 "#';
     cluster.declare({
-      version: '4.1.8',
       defaults: { resources: { memory: '2G', fe_heap: '512M', memory_nodes: '0' } },
       more: { images: { login: { user: 'ci', password: 'REGISTRY_TOKEN' } } },
       host: (_host, index) => ({

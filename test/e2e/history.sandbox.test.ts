@@ -13,7 +13,7 @@ import { epilogue } from './epilogue.ts';
 import { Project } from './project.ts';
 import { PLANNER_VERBS, RECORDED_TASKS } from './recorded-commands.ts';
 
-const cluster = await clusterInSandbox({ hosts: 1, version: '4.1.8' });
+const cluster = await clusterInSandbox({ hosts: 1 });
 const { project } = cluster;
 const host = cluster.host(0);
 const s3 = await startS3({ address: host.address.replace(/\d+$/, '200'), bucket: 'backups' });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { labRoot } from '../lab/available.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { dockerOf } from '../lab/host.ts';
@@ -131,7 +132,7 @@ describeInLab('a test lab of three hosts', () => {
     const [first, second, third] = lab.hosts.map(({ address, hostKey }) => ({ address, ssh: { host_key: hostKey } }));
     expect(cluster).toEqual({
       cluster: 'lab',
-      starrocks: { version: '3.3.18' },
+      starrocks: { version: RECOMMENDED_RELEASE },
       master_host: first?.address,
       default_replication_num: 3,
       hosts: [first, second, { ...third, fe: 'none' }],

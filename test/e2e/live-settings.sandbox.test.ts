@@ -26,8 +26,7 @@ afterAll(async () => {
 
 /** @param more further keys of each machine, each after a comma */
 function declare(more: string, topLines = ''): void {
-  const yaml = sandbox.clusterYaml(`${topLines}timeouts: { query: 60 }\n`, () => more);
-  project.compile(yaml.replace('version: 3.3.18', 'version: 4.1.8'));
+  project.compile(sandbox.clusterYaml(`${topLines}timeouts: { query: 60 }\n`, () => more));
   project.commit('another cluster.yaml');
 }
 

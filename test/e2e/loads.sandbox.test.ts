@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { query } from '../faults/ask.ts';
 import { becomes, codesOf, problemsOf } from './cluster.ts';
@@ -6,8 +7,8 @@ import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
 import { KafkaShop } from './kafka-shop.ts';
 
-const [version, password] = ['4.1.8', 'a-password-for-loads'];
-const cluster = await clusterInSandbox({ version, env: { STANDIN_SPEED: '8' } });
+const password = 'a-password-for-loads';
+const cluster = await clusterInSandbox({ env: { STANDIN_SPEED: '8' } });
 const sql = (statement: string) => query(cluster.host(0).address, statement, { password, limitMs: 30_000 });
 const shop = await KafkaShop.start('127.0.0.1', sql);
 afterAll(() => shop.stop());
@@ -56,7 +57,7 @@ describe('routine loads on three machines', () => {
   });
 
   it('the paused job can be accepted', async () => {
-    const starrocks = { version, password: true, user: 'deployer' };
+    const starrocks = { version: RECOMMENDED_RELEASE, password: true, user: 'deployer' };
     cluster.declare({ more: { starrocks, accept_warnings: ['routine-load-paused/shop.totals'] } });
     expect(await warnedJobs('deploy')).toEqual([]);
   });

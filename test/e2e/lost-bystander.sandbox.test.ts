@@ -3,7 +3,7 @@ import { problemsOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
 
-const cluster = await clusterInSandbox({ hosts: 4, version: '4.1.8' });
+const cluster = await clusterInSandbox({ hosts: 4 });
 
 const declare = (ofFirstHost: Record<string, unknown>): void =>
   cluster.declare({ host: (_, index) => [ofFirstHost, {}, {}][index] ?? { fe: 'none' } });

@@ -6,7 +6,7 @@ import { codesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
 
-const cluster = await clusterInSandbox({ hosts: 1, version: '4.1.8' });
+const cluster = await clusterInSandbox({ hosts: 1 });
 const host = cluster.host(0);
 
 /** Ends the shell that holds the machine's lock, as a minute without a ping does. Its SSH connection stays. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { nullOnDeployError } from '#deploy/base/error.ts';
 import { pendingDataMoves } from '#deploy/planner/world/disks/data-moves.ts';
 import type { MachineOperation } from '#deploy/planner/world/machine-operations.ts';
@@ -7,7 +8,7 @@ import { ClusterMachines, initialObservedState } from '#deploy/run/cluster-machi
 import { machineOf } from '../unit/planner/plan/worlds.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 
-const cluster = await clusterInSandbox({ hosts: 1, version: '4.1.8' });
+const cluster = await clusterInSandbox({ hosts: 1 });
 const { address: host, deployDir } = cluster.host(0);
 
 type Attempt = readonly [answer: 'refused' | 'done', kind: MachineOperation['kind'], fields?: object];
@@ -93,7 +94,7 @@ describe("a machine and the planner's model refuse the same operations", () => {
       ['refused', 'restart', other],
       ['refused', 'decline', other],
       ['refused', 'limitMemory', { ...other, bytes: 2 ** 31 }],
-      ['refused', 'copyMetadata', { ...other, release: '4.1.8' }],
+      ['refused', 'copyMetadata', { ...other, release: RECOMMENDED_RELEASE }],
       ['refused', 'announce', { started_at: 'earlier', setting_names: ['tablet_max_versions'] }],
       ['refused', 'settle', { started_at: 'earlier' }],
       ['done', 'settle'],

@@ -11,7 +11,7 @@ import { BUCKET_KEYS, PASSWORD, typeInTerminal } from './manual-terminal.ts';
 
 /* A person pastes those blocks of the manual that the story `manual` leaves out, because no output follows them. */
 
-const EMPTY_STARROCKS = { version: '4.1.8', env: { STANDIN_TABLES: 'none' } };
+const EMPTY_STARROCKS = { env: { STANDIN_TABLES: 'none' } };
 const NETWORK = '127.0.143';
 const COUNT_ORDERS = 'SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99';
 

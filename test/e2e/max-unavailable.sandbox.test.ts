@@ -3,7 +3,7 @@ import { problemsOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
 
-const cluster = await clusterInSandbox({ hosts: 6, version: '4.1.8', env: { STANDIN_SPEED: '8' } });
+const cluster = await clusterInSandbox({ hosts: 6, env: { STANDIN_SPEED: '8' } });
 
 it('with max_unavailable, BEs restart together, but never two that share a tablet', async () => {
   cluster.declare({ more: { max_unavailable: '100%' }, host: (_, at) => (at === 0 ? {} : { fe: 'none' }) });

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { healthAlertRules } from '#compiler/monitoring/alerts.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { bootstrap, type Machine, openSite, type Site, until } from '../stand-in/machine.ts';
 import { describeWithPrometheus, Prometheus } from './prometheus.ts';
 
@@ -34,7 +35,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   let leaving: Machine;
 
   beforeAll(async () => {
-    site = await openSite(190, '4.1.8', { STANDIN_TABLETS: '60' });
+    site = await openSite(190, RECOMMENDED_RELEASE, { STANDIN_TABLETS: '60' });
     [one, two, three, leaving] = [site.machine(1), site.machine(2), site.machine(3), site.machine(4)];
     writeMonitoring([one, two, three]);
     prometheus = new Prometheus(join(folder, MONITORING_PATHS.config), one.address);
@@ -53,7 +54,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
 
   function writeMonitoring(machines: readonly Machine[]): void {
     const hosts = machines.map(({ address }) => `  - ${address}\n`).join('');
-    const text = `cluster: sandbox\nstarrocks: { version: 4.1.8 }\nmaster_host: ${machines[0]?.address}\nhosts:\n${hosts}`;
+    const text = `cluster: sandbox\nstarrocks: { version: ${RECOMMENDED_RELEASE} }\nmaster_host: ${machines[0]?.address}\nhosts:\n${hosts}`;
     const { files } = compile({ file: 'cluster.yaml', text, previous: null });
     for (const path of Object.values(MONITORING_PATHS)) {
       mkdirSync(dirname(join(folder, path)), { recursive: true });

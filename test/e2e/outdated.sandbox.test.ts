@@ -15,7 +15,6 @@ const transcript = (name: string) => readFileSync(`test/stand-in/transcripts/4.1
 
 function declare(query_timeout: number, machines = 2): void {
   cluster.declare({
-    version: '4.1.8',
     hosts: cluster.hosts.slice(0, machines),
     host: (_, index) => (index === 0 ? {} : { fe: 'none', be: 'none', cn: true }),
     defaults: { be_secrets: { LAKE_SECRET: 'LAKE' } },

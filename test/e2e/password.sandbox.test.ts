@@ -22,7 +22,7 @@ const forms = [FIRST, SECOND, THIRD].flatMap(formsOf);
  * Root's password changes on a running cluster, as a person does it in a terminal. The tests build on one another. FEs of
  * this release write statements into their logs as they were sent.
  */
-const cluster = await clusterInSandbox({ version: '4.1.8' });
+const cluster = await clusterInSandbox();
 
 beforeAll(async () => {
   watch = new ArgvWatch(forms);

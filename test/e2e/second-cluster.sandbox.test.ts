@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { codesOf, problemsOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 
-const cluster = await clusterInSandbox({ hosts: 2, version: '4.1.8', env: { STANDIN_SPEED: '8' } });
+const cluster = await clusterInSandbox({ hosts: 2, env: { STANDIN_SPEED: '8' } });
 const [old, fresh] = [cluster.host(0), cluster.host(1)];
 const more = { default_replication_num: 1 };
 

@@ -8,6 +8,7 @@ import { type Cluster, laterOf, problemsOf, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import type { ClusterOptions } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
+import { NEXT_PATCH } from './played-releases.ts';
 
 type Kind = 'fe' | 'be';
 
@@ -84,8 +85,8 @@ const CHANGES: readonly Change[] = [
   {
     name: 'a patch release',
     restarts: ['fe', 'be'],
-    version: '4.1.9',
-    isInEffect: shows('SHOW BACKENDS', 'Version', '4.1.9'),
+    version: NEXT_PATCH,
+    isInEffect: shows('SHOW BACKENDS', 'Version', NEXT_PATCH),
   },
   {
     name: 'one more BE',
@@ -98,7 +99,7 @@ independentTests();
 
 describe.each(SHAPES)('$name', async shape => {
   const env = { STANDIN_SPEED: '12', STANDIN_TABLETS: '12' };
-  const cluster = await clusterInSandbox({ hosts: shape.be + 1, version: '4.1.8', env });
+  const cluster = await clusterInSandbox({ hosts: shape.be + 1, env });
   const members = cluster.hosts.slice(0, shape.be);
   const nodesOf = (kinds: readonly Kind[]): string[] =>
     kinds.flatMap(kind => members.slice(0, shape[kind]).map(({ address }) => `${address} starrocks-${kind}`)).sort();

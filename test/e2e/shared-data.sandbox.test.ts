@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { column, problemsOf, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
+import { NEXT_PATCH } from './played-releases.ts';
 
 /** Three machines with an FE and a compute node each, and an S3 server on an address of its own. */
 const cluster = await clusterInSandbox();
@@ -23,7 +25,12 @@ beforeAll(async () => {
 
 afterAll(() => s3?.stop());
 
-const declare = (bucket = 'lake', version = '4.1.8', conf: Readonly<Record<string, string>> = {}, backups = ''): void =>
+const declare = (
+  bucket = 'lake',
+  version = RECOMMENDED_RELEASE,
+  conf: Readonly<Record<string, string>> = {},
+  backups = '',
+): void =>
   cluster.declare({
     version,
     more: {
@@ -74,7 +81,7 @@ describe('a cluster on object storage', () => {
   });
 
   it('is backed up by a cluster snapshot in the backup location', async () => {
-    declare('lake', '4.1.8', {}, 's3://lake/snapshots');
+    declare('lake', RECOMMENDED_RELEASE, {}, 's3://lake/snapshots');
     await cluster.deploy();
     const report = await cluster.run('backup');
     expect([report.outcome, problemsOf(report)]).toEqual(['changed', []]);
@@ -119,7 +126,7 @@ describe('a cluster on object storage', () => {
   it('gives the snapshots no replaced key', async () => {
     await s3.stop();
     s3 = await serve(KEYS.S3_KEY);
-    declare('lake', '4.1.8', {}, 's3://lake/snapshots');
+    declare('lake', RECOMMENDED_RELEASE, {}, 's3://lake/snapshots');
     const changes = () =>
       cluster.hosts.flatMap(
         ({ deployDir }) =>
@@ -187,7 +194,7 @@ describe('a cluster on object storage', () => {
   });
 
   it('restarts its compute nodes one after the other', async () => {
-    declare('lake', '4.1.8', { be_service_threads: '65' });
+    declare('lake', RECOMMENDED_RELEASE, { be_service_threads: '65' });
     const restarts = cluster.hosts.map(({ address }) => `restart starrocks-cn on ${address}`);
     expect(nodes(await cluster.deploy())).toEqual(restarts);
   });
@@ -199,7 +206,7 @@ describe('a cluster on object storage', () => {
   });
 
   it('is upgraded, compute nodes first, once both metadata images are on every FE', async () => {
-    declare('lake', '4.1.9');
+    declare('lake', NEXT_PATCH);
     // FEs write the second image only if something has changed.
     await cluster.sql(cluster.host(0), 'CREATE DATABASE e');
     const upgrades = nodes(await cluster.deploy()).filter(title => title.startsWith('upgrade'));

@@ -4,14 +4,15 @@ import type { ObservationScope } from '#deploy/run/converge-types.ts';
 import { auditedStatements, statementsByFrequency } from './audit-log.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
+import { NEXT_PATCH } from './played-releases.ts';
 
-const cluster = await clusterInSandbox({ version: '4.1.8' });
+const cluster = await clusterInSandbox();
 
 it('an observation during an upgrade sends 14 statements, and a poll at most 5', { timeout: 240_000 }, async () => {
-  cluster.declare({ version: '4.1.8' });
+  cluster.declare();
   await cluster.deploy();
-  cluster.declare({ version: '4.1.9' });
-  onTestFinished(() => cluster.declare({ version: '4.1.8' }));
+  cluster.declare({ version: NEXT_PATCH });
+  onTestFinished(() => cluster.declare());
   const machines = new ClusterMachines(await cluster.project.prepare('deploy'));
   onTestFinished(() => machines.close());
   const world = await machines.connect();

@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { inspectCluster, type LookOptions } from '#deploy/cli/commands/look.ts';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { type DriftRow, driftIssue, driftRows } from '#deploy/report/drift-issue.ts';
@@ -9,7 +10,9 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { query } from '../faults/ask.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
+import { withStarrocks } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
+import { NEXT_PATCH } from './played-releases.ts';
 import { Project } from './project.ts';
 
 const PASSWORD = 'known to the deploy alone';
@@ -37,11 +40,11 @@ const run = (mode: RunInput['mode'], input: Partial<RunInput> = {}): Promise<Run
   project.run(mode, { starrocksPassword: PASSWORD, reason: 'a test', ...input });
 
 /** The fourth machine carries an observer. */
-function declare(names: readonly number[], release = '3.3.18', last = ''): void {
+function declare(names: readonly number[], version = RECOMMENDED_RELEASE, last = ''): void {
   const entry = (one: SandboxHost) =>
     `, labels: { location: "rack:r1" }${one.address === address(3) ? `, fe: observer${last}` : ''}`;
   const text = sandbox.clusterYaml('', entry, names.map(host));
-  project.compile(text.replace('version: 3.3.18', `version: ${release}, password: true`));
+  project.compile(withStarrocks(text, { version, password: true }));
   project.commit(`hosts ${names.join(', ')}`);
 }
 
@@ -63,7 +66,7 @@ async function startUndeclared(index: number): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const text = `services:
   starrocks-be-7:
-    image: starrocks/be-ubuntu:3.3.18
+    image: starrocks/be-ubuntu:${RECOMMENDED_RELEASE}
     container_name: starrocks-be-7
     network_mode: host
     restart: unless-stopped
@@ -134,8 +137,8 @@ describe('the `look` command', () => {
     // One real machine plays all hosts, so nothing of its kernel differs.
     expect(findings.filter(({ code }) => /differ|settings|down|replica/.test(code))).toEqual([]);
     expect(one?.known && one.value.nodes.map(({ kind, container }) => [kind, container?.image]).sort()).toEqual([
-      ['be', 'starrocks/be-ubuntu:3.3.18'],
-      ['fe', 'starrocks/fe-ubuntu:3.3.18'],
+      ['be', `starrocks/be-ubuntu:${RECOMMENDED_RELEASE}`],
+      ['fe', `starrocks/fe-ubuntu:${RECOMMENDED_RELEASE}`],
     ]);
     expect(machines()).toEqual(before);
   });
@@ -203,13 +206,13 @@ describe('drift', () => {
   });
 
   it('reports every node that does not run the StarRocks version in cluster.yaml', async () => {
-    declare([0, 1, 2], '3.3.19');
+    declare([0, 1, 2], NEXT_PATCH);
     const { outcome, findings } = await look();
     declare([0, 1, 2]);
     const versions = findings.filter(one => one.kind === 'wrong-version').map(one => [one.node, one.expected]);
     expect([outcome, versions]).toEqual([
       'differs',
-      [0, 1, 2].flatMap(index => ['fe', 'be'].map(kind => [`${address(index)}/starrocks-${kind}`, '3.3.19'])),
+      [0, 1, 2].flatMap(index => ['fe', 'be'].map(kind => [`${address(index)}/starrocks-${kind}`, NEXT_PATCH])),
     ]);
   });
 });
@@ -317,7 +320,7 @@ describe('the `register` command', () => {
 
 describe('two deploys at once', () => {
   it('work one after the other: the second waits, says whose the lock is, and finds nothing left to do', async () => {
-    declare([0, 1, 2, 3], '3.3.18', ', be_conf: { load_process_max_memory_limit_percent: "5" }');
+    declare([0, 1, 2, 3], RECOMMENDED_RELEASE, ', be_conf: { load_process_max_memory_limit_percent: "5" }');
     const waits: string[] = [];
     const both = await Promise.all(
       ['first', 'second'].map(reason =>

@@ -1,18 +1,20 @@
 import { createConnection } from 'mysql2/promise';
 import { expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { codesOf, problemsOf, QUERY_PORT, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
 
-const version = '4.1.8';
 const [FIRST, OF_ROOT, OF_USER] = ['of the first deploy', 'of root', 'of deploys'] as const;
 
 /** Deploys have a StarRocks user of their own. The tests build on one another. */
-const cluster = await clusterInSandbox({ version });
+const cluster = await clusterInSandbox();
 cluster.project.env = { STARROCKS_PASSWORD: FIRST };
 
 const declare = (user: string | null) =>
-  cluster.declare({ more: { starrocks: { version, ...(user === null ? { password: true } : { user }) } } });
+  cluster.declare({
+    more: { starrocks: { version: RECOMMENDED_RELEASE, ...(user === null ? { password: true } : { user }) } },
+  });
 
 /** Runs a statement as this user. */
 async function sql(user: string, password: string, statement: string): Promise<void> {

@@ -71,7 +71,7 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   }
 
   beforeAll(async () => {
-    sandbox = await Sandbox.start({ network: NETWORK, first: 10, hosts: 3, version: '4.1.8' });
+    sandbox = await Sandbox.start({ network: NETWORK, first: 10, hosts: 3 });
     sshds = new Sshds();
     for (const host of sandbox.hosts) ports.push(await startSshd(host));
     jumpHosts =

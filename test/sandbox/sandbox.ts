@@ -18,6 +18,7 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { MACHINE_FIX_PROCESS_NAME } from '#deploy/remote/machine/machines/make-change.ts';
 import { buildStandIn, type StandInBundles } from '../stand-in/build.ts';
 import { installClients, installKind } from '../stand-in/install.ts';
@@ -31,7 +32,7 @@ type Environment = Readonly<Record<string, string>>;
 
 export interface SandboxOptions {
   readonly hosts: number;
-  /** The StarRocks release that the stand-in plays. */
+  /** The StarRocks release that the stand-in plays; the recommended one by default. */
   readonly version?: string;
   /** Last number of the first host's address, 127.0.0.N. */
   readonly first?: number;
@@ -233,7 +234,7 @@ export class Sandbox {
 
   private constructor(options: SandboxOptions, folder: string, bundles: StandInBundles) {
     this.#options = options;
-    this.#version = options.version ?? '3.3.18';
+    this.#version = options.version ?? RECOMMENDED_RELEASE;
     this.folder = folder;
     this.#bundles = bundles;
     const key = keyPair();

@@ -6,9 +6,8 @@ import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { GitHubServer } from '../github/server.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
 
-const version = '4.1.8';
 /** Each cluster of these stories has one of its machines. */
-const machines = await clusterInSandbox({ version, env: { STANDIN_SPEED: '4' } });
+const machines = await clusterInSandbox({ env: { STANDIN_SPEED: '4' } });
 
 const NOT_SET_UP = { clusters: 'success', plan: 'success', approve: 'skipped', deploy: 'skipped' };
 const DEPLOYED = { ...NOT_SET_UP, approve: 'success', deploy: 'success' };
@@ -48,7 +47,7 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
   function declare(machine: number, percent: number, staging = ''): void {
     const defaults = { be_conf: { load_process_max_memory_limit_percent: String(percent) } };
     const more = { cluster: staging || 'lab', allow_outage: true };
-    const text = clusterYaml(machines, { version, hosts: [machines.host(machine)], defaults, more });
+    const text = clusterYaml(machines, { hosts: [machines.host(machine)], defaults, more });
     repository.compile(text, staging && `clusters/${staging}`);
     repository.commit('the cluster');
   }

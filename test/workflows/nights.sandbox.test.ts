@@ -10,13 +10,12 @@ import { GitHubServer } from '../github/server.ts';
 import { describeUnless } from '../left-out.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
 
-const version = '4.1.8';
 const FORM = '[**repair**](https://github.com/acme/infra/actions/workflows/repair.yml)';
 const PHONE_WIDTH = 390;
 /** A phone shows 844 pixels, of which the browser and GitHub's own header take about a third. */
 const FIRST_SCREEN = 560;
 
-const cluster = await clusterInSandbox({ version, env: { STANDIN_TABLES: 'none', STANDIN_SPEED: '4' } });
+const cluster = await clusterInSandbox({ env: { STANDIN_TABLES: 'none', STANDIN_SPEED: '4' } });
 
 /** Reads the form's inputs from the next step of a page, as a person does. */
 function inputsNamedBy(page: string): Record<string, string> {
@@ -50,7 +49,7 @@ describeUnless(hasTools && hasBrowser() ? null : 'act or chromium is missing', '
     api = await GitHubServer.start();
     api.settings.administrators.add('ada');
     repository = new Repository(api, { SSH_PRIVATE_KEY: readFileSync(cluster.project.keepKey(), 'utf8') });
-    repository.compile(clusterYaml(cluster, { version, more: { timeouts: { query: 10 } } }));
+    repository.compile(clusterYaml(cluster, { more: { timeouts: { query: 10 } } }));
     repository.commit('the cluster');
     repository.push();
 

@@ -10,11 +10,10 @@ import { GitHubServer } from '../github/server.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
 
-const version = '4.1.8';
 const KEYS = { BACKUP_ACCESS_KEY: 'of-a-test', BACKUP_SECRET_KEY: 'secret/of the+bucket' };
 const PASSWORDS = { STARROCKS_PASSWORD: 'marked+first/password', STARROCKS_PASSWORD_NEW: 'marked+second/password' };
 
-const cluster = await clusterInSandbox({ version, env: { STANDIN_TABLES: 'none', STANDIN_SPEED: '4' } });
+const cluster = await clusterInSandbox({ env: { STANDIN_TABLES: 'none', STANDIN_SPEED: '4' } });
 
 describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner', () => {
   let api: GitHubServer;
@@ -27,7 +26,7 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
       properties: { 'aws.s3.endpoint': s3.endpoint },
       secrets: { 'aws.s3.access_key': 'BACKUP_ACCESS_KEY', 'aws.s3.secret_key': 'BACKUP_SECRET_KEY' },
     };
-    repository.compile(clusterYaml(cluster, { version, password: true, more: { backup, ...more } }));
+    repository.compile(clusterYaml(cluster, { password: true, more: { backup, ...more } }));
     repository.commit('the cluster');
     repository.push();
   }

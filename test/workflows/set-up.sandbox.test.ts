@@ -10,8 +10,7 @@ import { GitHubServer } from '../github/server.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { hasTools, Repository } from './act.ts';
 
-const version = '4.1.8';
-const machines = await clusterInSandbox({ version, hosts: 1, env: { STANDIN_SPEED: '4' } });
+const machines = await clusterInSandbox({ hosts: 1, env: { STANDIN_SPEED: '4' } });
 
 /** The person types one of these when `gh secret set` asks for it. */
 const TYPED: Readonly<Record<string, string>> = {
@@ -82,7 +81,7 @@ describe.skipIf(!hasTools)('a cluster on object storage, with a conf secret and 
       },
     };
     const defaults = { fe_secrets: { authentication_ldap_simple_bind_root_pwd: 'LDAP_PASSWORD' } };
-    repository.write('cluster.yaml', clusterYaml(machines, { version, password: true, defaults, more }));
+    repository.write('cluster.yaml', clusterYaml(machines, { password: true, defaults, more }));
     const { jobs, summaries, log } = await pushAll();
     expect(jobs, log).toEqual({ clusters: 'success', plan: 'success', approve: 'skipped', deploy: 'skipped' });
     summary = summaries.join();

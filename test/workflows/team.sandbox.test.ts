@@ -10,8 +10,7 @@ import { WITH_REVIEWERS } from '../github/settings.ts';
 import { hasRelease } from '../old-release.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
 
-const version = '4.1.8';
-const machines = await clusterInSandbox({ version, hosts: 1, env: { STANDIN_SPEED: '4' } });
+const machines = await clusterInSandbox({ hosts: 1, env: { STANDIN_SPEED: '4' } });
 
 const ref = 'refs/heads/main';
 const GREEN = { check: 'success', plan: 'success', compile: 'skipped', gate: 'success' };
@@ -32,7 +31,7 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       fe_conf: { qe_slow_log_ms: 5001 },
     };
     repository.compile(
-      clusterYaml(machines, { version, defaults, more: { allow_outage: true, variables: { query_timeout: 500 } } }),
+      clusterYaml(machines, { defaults, more: { allow_outage: true, variables: { query_timeout: 500 } } }),
     );
     repository.commit('the cluster');
     start = repository.head;

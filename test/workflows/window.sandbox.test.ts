@@ -8,8 +8,7 @@ import { WITH_REVIEWERS } from '../github/settings.ts';
 import { describeUnless } from '../left-out.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
 
-const version = '4.1.8';
-const cluster = await clusterInSandbox({ version, hosts: 1, env: { STANDIN_SPEED: '4' } });
+const cluster = await clusterInSandbox({ hosts: 1, env: { STANDIN_SPEED: '4' } });
 const { address } = cluster.host(0);
 
 const HOUR_MS = 3_600_000;
@@ -26,7 +25,7 @@ describeUnless(hasTools ? null : 'act is missing', 'a cluster with a restart win
 
   function declare(restart_window: string, zone: string): void {
     const more = { allow_outage: true, restart_window };
-    repository.compile(clusterYaml(cluster, { version, defaults: { fe_env: { ZONE: zone } }, more }));
+    repository.compile(clusterYaml(cluster, { defaults: { fe_env: { ZONE: zone } }, more }));
     repository.commit(`zone ${zone}`);
   }
 
