@@ -91,7 +91,12 @@ function isCountTrue({ noun, state, count, total, host }: Extract<Claim, { kind:
 }
 
 function isRunClaimTrue({ state, release, position }: Extract<Claim, { kind: 'run' }>, site: Site): boolean {
-  const { run, nodes } = site;
+  const { run, nodes, deadHosts, hidden } = site;
+  // A run writes to a majority of the FE machines. Only while such a majority is out of sight may its end be in doubt.
+  const feHosts = nodes.flatMap(({ kind, host }) => (kind === 'be' ? [] : host));
+  const unseen = feHosts.filter(host => deadHosts.includes(host) || hidden.ssh.includes(host));
+  if (state === 'may be unfinished' && 2 * unseen.length <= feHosts.length) return false;
+
   if (run === null || (state === 'in progress') !== (run.state === 'alive')) return false;
   // A second run counts only the nodes that the first one has left.
   if (run.state === 'failed') return (release ?? run.release) === run.release;

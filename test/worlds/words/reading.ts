@@ -34,7 +34,7 @@ type Meaning =
   | { readonly kind: 'machine-down'; readonly host: string }
   | {
       readonly kind: 'run';
-      readonly state: 'stopped' | 'in progress';
+      readonly state: 'stopped' | 'in progress' | 'may be unfinished';
       readonly release: string | null;
       readonly position: { readonly first: number; readonly last: number; readonly total: number } | null;
     }
@@ -140,11 +140,12 @@ function counts({ nodes = '', verb = '', none }: Groups): Meaning[] {
 
 function runClaim({ release, state, first, last = first, total }: Groups): Meaning[] {
   const position = first === undefined ? null : { first: Number(first), last: Number(last), total: Number(total) };
-  return [{ kind: 'run', state: state === 'stopped' ? state : 'in progress', release: release ?? null, position }];
+  const meant = state === 'stopped' || state === 'may be unfinished' ? state : 'in progress';
+  return [{ kind: 'run', state: meant, release: release ?? null, position }];
 }
 
 const RUN =
-  'The (?:upgrade to (?<release>[\\d.]+\\d)|deploy) (?<state>stopped|is in progress),?(?: at nodes? (?<first>\\d+)(?:–(?<last>\\d+))? of (?<total>\\d+)| before its first node| before its first step| at the step "[^"]*")?';
+  'The (?:upgrade to (?<release>[\\d.]+\\d)|deploy) (?<state>stopped|is in progress|may be unfinished),?(?: at nodes? (?<first>\\d+)(?:–(?<last>\\d+))? of (?<total>\\d+)| before its first node| before its first step| at the step "[^"]*")?';
 const NODES = '(?:[Aa]ll )?(?:(?:\\d+ of )?\\d+|[Tt]he) (?:FE|BE)s?';
 const CHANGES =
   '(?:adds|runs|upgrades|restarts|starts|changes|switches|restores|takes|creates|recreates|asks|ends|finishes) .*';
