@@ -210,6 +210,17 @@ describe('not seen is neither down nor fine', () => {
     expect(verdictOn(world)).toBe('analytics may fail reads and writes: the BE on 10.0.0.3 is down.');
   });
 
+  it('beside a dead BE, unread blacklists allow no promise that queries survive the next failure', () => {
+    const world = { ...withBackendsDown(loaded(five), 4), lacks_blacklist_privilege: true } as const;
+    expect(assess(world, five).machines.at(-1)?.if_it_fails.why).toBe('not known: blacklists not seen');
+  });
+
+  it('beside a BE in maintenance, unread blacklists get a caveat and no verdict', () => {
+    const desired = cluster([{}, {}, {}, { fe: null }, { fe: null, maintenance: true }]);
+    const world = { ...withBackendsDown(loaded(five), 5), lacks_blacklist_privilege: true } as const;
+    expect(assess(world, desired)).toMatchObject({ state: 'warning', verdict: [], caveat: expect.any(String) });
+  });
+
   it('blacklists that the user may not read allow no promise', () => {
     expect(assess({ ...healthy, lacks_blacklist_privilege: true }).survives_any_loss).toBe(false);
   });

@@ -112,7 +112,10 @@ function lossByOtherTroubles(facts: AssessmentFacts, access: Access): Loss {
   const failsCheck = facts.health.some(
     ({ level, check: { endangers } }) => level === 'fail' && (endangers === 'reads and writes' || endangers === access),
   );
-  const lacksBackend = tabletHolders(facts).some(backend => usabilityOf(backend) !== 'usable');
+  // A BE in maintenance is no trouble, so an unread blacklist beside it gets only the usual caveat.
+  const lacksBackend = tabletHolders(facts).some(
+    backend => usabilityOf(backend) !== 'usable' && !backend.isInMaintenance,
+  );
   const mayHideSecondLoss = access === 'writes' && lacksBackend && facts.hasUnreadBlacklist;
   const mayLackReplicas = access === 'writes' && countUnexplainedTablets(facts) > 0;
   return failsCheck || mayHideSecondLoss || mayLackReplicas || facts.proxies === 'all down' ? ALL_AT_RISK : NO_LOSS;

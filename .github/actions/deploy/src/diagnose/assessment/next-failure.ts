@@ -120,16 +120,17 @@ function effectOnWeakenedTablets(address: string, facts: AssessmentFacts): Machi
   const doubtful = others.filter(backend => usabilityOf(backend) === 'doubtful' && !out.includes(backend));
   if (doubtful.length > 0) return [notKnown('a BE may be down')];
 
+  const unreadBlacklists = facts.hasUnreadBlacklist ? [notKnown('blacklists not seen')] : [];
   if (out.length > 0) {
     const fewest = table_replication.known && tablesWithAtMostReplicas(table_replication.value, 2).length > 0 ? 2 : 3;
     const state = out.every(({ condition }) => condition === 'down') ? 'down' : 'not in use';
     const reason = out.length === 1 ? `a BE is ${state}` : `${out.length} BEs are ${state}`;
     return countMachines(out) + 1 >= fewest
       ? [{ severity: 'outage', why: `outage possible: ${reason}` }]
-      : [{ severity: 'loads', why: `loads may fail: ${reason}` }];
+      : [{ severity: 'loads', why: `loads may fail: ${reason}` }, ...unreadBlacklists];
   }
 
-  if (facts.hasUnreadBlacklist) return [notKnown('blacklists not seen')];
+  if (facts.hasUnreadBlacklist) return unreadBlacklists;
   if (!tabletTotals.known) return [notKnown('replicas not seen')];
 
   const flawed = replicas.known ? replicas.value.unhealthy.filter(({ is_internal }) => !is_internal) : [];
