@@ -5,7 +5,12 @@ import type { Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { type RunEnding, RunTracker } from '#deploy/planner/plan/run-tracker.ts';
-import { isLeftover, leftoversText, unfinishedRunsOf } from '#deploy/planner/verify/unfinished-runs.ts';
+import {
+  abandonedRunWarning,
+  isLeftover,
+  leftoversText,
+  unfinishedRunsOf,
+} from '#deploy/planner/verify/unfinished-runs.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { FULL_DEPLOY, type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { LockOwner } from '#deploy/planner/world/machines/observed-machine.ts';
@@ -15,7 +20,17 @@ import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { parseOpenRuns } from '#deploy/remote/machine/records/open-runs.ts';
 import { withOpenRuns } from '#deploy/run/open-run-recorder.ts';
-import { becomes, cluster, deployed, emptyWorld, meets, stopped, withContainer, withMachine } from '../plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  emptyWorld,
+  meets,
+  stopped,
+  withBlacklists,
+  withContainer,
+  withMachine,
+} from '../plan/worlds.ts';
 
 const old = cluster([{}, {}, {}], { version: '4.1.7' });
 const next = cluster([{}, {}, {}], { version: '4.1.8' });
@@ -54,6 +69,11 @@ function play(
 const told = (world: World, desired = next): string[] =>
   unfinishedRunsOf(readOnlyView(desired, world)).map(({ statement, hint }) => `${statement} ${hint}`);
 
+const requestOf = (intent: RunRequest['intent']): RunRequest => ({ ...FULL_DEPLOY, intent });
+
+const errorsIn = (world: World) =>
+  verifyCluster(next, null, world, new Set()).filter(({ severity }) => severity === 'error');
+
 const FAILURE: RunEnding = { isComplete: false, faults: [] };
 const before = becomes(next, old);
 const killed = play(before, { until: /^upgrade starrocks-be on 10.0.0.3/ });
@@ -87,13 +107,45 @@ describe('an unfinished run', () => {
     const world = play(deployed(next), { mode, request, until });
 
     expect(told(world)).toMatchSnapshot();
-    expect(unfinishedRunsOf(readOnlyView(next, world))[0]?.ways_out[0]).toEqual([{ run: mode, host: hosts.join(',') }]);
+    expect(unfinishedRunsOf(readOnlyView(next, world))[0]?.ways_out).toContainEqual([
+      { run: mode, host: hosts.join(',') },
+    ]);
     expect(told(play(world, { mode, request, hour: 11 }))).toEqual([]);
 
     const down = stopped(world, '10.0.0.2', 'starrocks-be');
     const started = play(down, { mode: 'start', request: { ...request, intent: 'start' }, hour: 11 });
-    const errors = verifyCluster(next, null, started, new Set()).filter(({ severity }) => severity === 'error');
-    expect([told(started), errors]).toEqual([[], []]);
+    expect([told(started), errorsIn(started)]).toEqual([[], []]);
+  });
+
+  it('of the verb stop ends with a restart, which brings all nodes back', () => {
+    const halted = play(deployed(next), { mode: 'stop', request: requestOf('stop'), until: /^stop starrocks-fe/ });
+    const restarted = play(halted, { mode: 'restart', request: requestOf('restart'), hour: 11 });
+
+    expect(told(halted)).toHaveLength(1);
+    expect([told(restarted), errorsIn(restarted)]).toEqual([[], []]);
+  });
+
+  it('of the verb rejoin says what finishing it costs', () => {
+    const [run] = newestOpenRuns(next.cluster, killed.hosts)?.runs ?? [];
+    const runs = [{ ...run, mode: 'rejoin', goal: undefined, scope: { hosts: ['10.0.0.2'], service: 'starrocks-be' } }];
+    const world = withOpenRuns(killed, { ...newestOpenRuns(next.cluster, killed.hosts), runs } as unknown as OpenRuns);
+
+    expect(told(world)).toEqual([expect.stringContaining("that moves the node's data aside")]);
+  });
+
+  it('of the verb reboot is named by the deploy that closes it halfway', () => {
+    const world = play(deployed(next), { mode: 'reboot', request: requestOf('reboot'), until: /^reboot 10.0.0.3/ });
+    const warningsOf = (mode: 'deploy' | 'start'): string[] => {
+      const origin = { mode, run: 'bob@laptop', actor: 'bob', commit: '', started: at(11) };
+      const tracker = new RunTracker({ desired: next, request: FULL_DEPLOY, world, steps: [], origin });
+      tracker.end({ isComplete: true, faults: [] }, at(11, 1));
+      return tracker.abandonedRuns.map(abandonedRunWarning);
+    };
+
+    expect(warningsOf('deploy')).toEqual([
+      'The reboot stopped at machine 2 of 3, and this deploy has not finished it. Run `npm run repair -- reboot` to finish it.',
+    ]);
+    expect(warningsOf('start')).toEqual([]);
   });
 
   it('cannot be reverted if it is the first deploy', () => {
@@ -162,9 +214,12 @@ describe('a stopped run', () => {
     expect(told(world)).toEqual([]);
   });
 
-  it('is known from a single machine', () => {
+  it('is certain while one FE machine of three is silent, and only possible while two are', () => {
     const away = unknownWithReason('timed out');
-    expect(told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away, '10.0.0.2': away } })).toEqual([STOPPED]);
+    expect(told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away } })).toEqual([STOPPED]);
+    expect(told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away, '10.0.0.2': away } })).toEqual([
+      'The upgrade to 4.1.8 may be unfinished. Deploy to finish it, or revert.',
+    ]);
   });
 
   it('is forgotten after a deploy by a version without the list', () => {
@@ -209,6 +264,16 @@ describe('the leftovers of a killed upgrade', () => {
     expect(unexplained(later)).toContain('10.0.0.2/starrocks-fe dead');
     expect(causes(later)).toEqual([expect.stringContaining('Somebody stopped it')]);
   });
+});
+
+it('a BE that a run has left on the blacklists is cured by a command for that BE alone', () => {
+  const { waves } = makePlan(next, withBlacklists(next, deployed(next)), requestOf('restart'));
+  const world = waves.find(({ steps }) => steps.some(({ action }) => action === 'readmit'))?.worldBefore as World;
+  const [remedy] = errorsIn(world).flatMap(({ ways_out = [] }) => ways_out.flat());
+  expect(remedy).toEqual({ run: 'start', host: '10.0.0.1', service: 'starrocks-be' });
+
+  const request: RunRequest = { intent: 'start', hosts: new Set(['10.0.0.1']), service: 'starrocks-be' };
+  expect(errorsIn(makePlan(next, world, request).worldAfter)).toEqual([]);
 });
 
 describe('the stored list', () => {

@@ -3,7 +3,7 @@ import { nullOnDeployError } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { type RunEnding, RunTracker, scopeOfRequest } from '../planner/plan/run-tracker.ts';
-import { isRunAlive, openRunsOf } from '../planner/verify/unfinished-runs.ts';
+import { abandonedRunWarning, isRunAlive, openRunsOf } from '../planner/verify/unfinished-runs.ts';
 import type { OpenRuns, RunOrigin } from '../planner/world/runs/open-runs.ts';
 import { takesOverFrom } from '../planner/world/runs/succession.ts';
 import type { Step } from '../planner/world/step.ts';
@@ -107,7 +107,7 @@ export class OpenRunRecorder {
     const notes = await awaitRecord(failedAddresses, signal);
 
     await this.#write(list, [...lockedHosts]);
-    return { list, notes };
+    return { list, notes: [...this.#tracker.abandonedRuns.map(abandonedRunWarning), ...notes] };
   }
 
   /** Writes to the FE machines too. A session runs its requests in order, so the list is there before the next step. */

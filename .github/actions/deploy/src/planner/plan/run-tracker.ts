@@ -94,6 +94,12 @@ export class RunTracker {
     return this.#found.filter(run => !this.#earlier.includes(run));
   }
 
+  /** The rolling restarts and reboots that this deploy has closed. It starts their nodes, but does not do their rest. */
+  get abandonedRuns(): readonly OpenRun[] {
+    if (this.#own.mode !== 'deploy') return [];
+    return this.closedRuns.filter(({ mode }) => mode === 'restart' || mode === 'reboot');
+  }
+
   begin(now: string): OpenRuns {
     return this.#update({}, now);
   }

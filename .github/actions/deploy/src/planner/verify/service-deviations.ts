@@ -25,6 +25,7 @@ import {
   type ServicePlacement,
   servicePlacementsOf,
 } from '../world/nodes/placement.ts';
+import { placeOfNode } from '../world/refusal.ts';
 import { describeNodes, groupDrift, isSetByHand } from '../world/settings/setting-drift.ts';
 import { findReachedMachine, isNodeResponding, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
@@ -44,7 +45,7 @@ export const blacklistDeviations = (v: ClusterView): Deviation[] =>
             node: node.key,
             expected: 'in use for queries and writes',
             found: `on the blacklist of ${joinWithAnd(entries.map(({ frontendAddress }) => frontendAddress))}, ${AUTHORS[addedBy]}`,
-            hint: hintFor(node, addedBy),
+            ...adviceForBlacklisted(node, addedBy),
           },
         ];
       },
@@ -57,14 +58,23 @@ const AUTHORS: Readonly<Record<BackendBlacklistEntry['addedBy'], string>> = {
   starrocks: 'after failed connections',
 };
 
-function hintFor(node: BeNode, by: BackendBlacklistEntry['addedBy']): string {
-  if (by === 'run' && isComputeNode(node))
-    return 'Unless that run still works, deploy: until then, it gets no queries.';
-  if (by === 'run') return 'Unless that run still works, deploy: until then, writes fail if one more BE stops.';
-  if (by === 'starrocks')
-    return 'StarRocks removes the entry when the FE reaches all its ports again. If it stays, check the network between them.';
+function adviceForBlacklisted(
+  node: BeNode,
+  addedBy: BackendBlacklistEntry['addedBy'],
+): Pick<Deviation, 'hint' | 'ways_out'> {
+  if (addedBy === 'run') {
+    const cost = isComputeNode(node) ? 'it gets no queries' : 'writes fail if one more BE stops';
+    return way`Unless that run still works, run ${command('start', placeOfNode(node))}: until then, ${cost}.`;
+  }
+  if (addedBy === 'starrocks')
+    return {
+      hint: 'StarRocks removes the entry when the FE reaches all its ports again. If it stays, check the network between them.',
+    };
+
   const list = isComputeNode(node) ? 'COMPUTE NODE' : 'BACKEND';
-  return `Deploys count it as down. To use it again, send \`DELETE ${list} BLACKLIST ${node.row?.id}\` to each of these FEs.`;
+  return {
+    hint: `Deploys count it as down. To use it again, send \`DELETE ${list} BLACKLIST ${node.row?.id}\` to each of these FEs.`,
+  };
 }
 
 /** Finds BEs that keep running after they have lost data. Nothing else shows that: they answer, and stay alive. */

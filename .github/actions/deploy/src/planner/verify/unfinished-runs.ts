@@ -1,6 +1,15 @@
 /** Says which runs have begun and not finished their work, and which differences from cluster.yaml they explain. */
 import { abbreviateList, capitalize, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, command, DEPLOY, waiting, way, worded } from '#compiler/health/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  command,
+  DEPLOY,
+  type RemedyPlace,
+  waiting,
+  way,
+  worded,
+} from '#compiler/health/way-out.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import type { Verb } from '../../base/verbs.ts';
@@ -15,9 +24,14 @@ import { memoize } from '../world/memoize.ts';
 import { blacklistEntriesForBackend } from '../world/nodes/blacklists.ts';
 import { isRunningOrRestarting } from '../world/nodes/node-state.ts';
 import { releaseAt } from '../world/releases/running-release.ts';
-import type { OpenRun, RolloutPosition } from '../world/runs/open-runs.ts';
+import type { OpenRun, RolloutPosition, RunScope } from '../world/runs/open-runs.ts';
 import { positionText } from '../world/runs/rollout-counter.ts';
-import { isOvertakenByOlderVersion, newestOpenRuns, takesOverFrom } from '../world/runs/succession.ts';
+import {
+  isNewestListSeen,
+  isOvertakenByOlderVersion,
+  newestOpenRuns,
+  takesOverFrom,
+} from '../world/runs/succession.ts';
 import { allRunNotes, runNotesOf, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
@@ -45,9 +59,9 @@ export const unfinishedRunsOf = memoize((view: ClusterView): readonly Unfinished
 
 function lastAttempt(view: Machines, run: OpenRun): OpenRun {
   const runs = openRunsOf(view);
-  const later = runs.slice(0, runs.indexOf(run)).find(other => {
-    const replacesIt = other.has_changed_cluster || !run.has_changed_cluster || isRunAlive(view, other);
-    return replacesIt && takesOverFrom(other, run);
+  const later = runs.slice(0, runs.indexOf(run)).find(newer => {
+    const replacesIt = newer.has_changed_cluster || !run.has_changed_cluster || isRunAlive(view, newer);
+    return replacesIt && takesOverFrom(newer, run);
   });
   return later === undefined ? run : lastAttempt(view, later);
 }
@@ -69,12 +83,10 @@ export function isRunAlive({ desired, world }: Machines, { run, started, updated
 function describeRun(view: ClusterView, record: OpenRun): UnfinishedRun {
   const { mode, run, actor, commit, started, position = null } = record;
   const isAlive = isRunAlive(view, record);
-  // Only the machines of the FEs get each new version of the record.
-  const isCurrent = view.desired.hosts.some(
-    ({ address, fe }) => fe !== null && runNotesOf(view.world.hosts[address]) !== undefined,
-  );
-  const seenProgress = isAlive ? `is ${progressText(record, 'running')}` : progressText(record, 'stopped');
-  const progress = isCurrent ? seenProgress : isAlive ? 'is in progress' : 'stopped';
+  const recordedProgress = isAlive ? `is ${progressText(record, 'running')}` : progressText(record, 'stopped');
+  const doubtfulProgress = isAlive ? 'is in progress' : 'may be unfinished';
+  const progress = isNewestListSeen(view.desired, view.world.hosts) ? recordedProgress : doubtfulProgress;
+
   return {
     state: isAlive ? 'running' : 'stopped',
     statement: escapeControlCharacters(`${capitalize(workName(record))} ${progress}.`),
@@ -128,25 +140,45 @@ function originText({ run, actor, commit, started, uncommitted, mode, why }: Ope
   ].join('');
 }
 
+/** Returns the warning for a rolling restart or reboot that a deploy has closed halfway. */
+export function abandonedRunWarning(run: OpenRun): string {
+  const statement = `${capitalize(workName(run))} ${progressText(run, 'stopped')}, and this deploy has not finished it.`;
+  return escapeControlCharacters(`${statement} ${adviceToRepeat(run).hint}.`);
+}
+
+const placeOfScope = ({ hosts, service }: RunScope): RemedyPlace => ({
+  ...(hosts !== undefined && { host: hosts.join(',') }),
+  ...(service !== undefined && { service }),
+});
+
+/** For a rolling restart or a reboot. The hint ends without punctuation. */
+function adviceToRepeat({ mode, scope }: OpenRun): Advice {
+  const sameCommand = scope.has_command === true ? ' with the same `--before`' : '';
+  const purpose = mode === 'reboot' ? 'finish it' : 'do it again';
+  return way`Run ${command(mode, placeOfScope(scope))}${sameCommand} to ${purpose}`;
+}
+
 /** The advice repeats the run's own selection, so that it changes nothing else. */
-function adviceToFinish({ mode, goal, scope: { hosts, service, lost, has_command } }: OpenRun): Advice {
-  const place = { ...(hosts !== undefined && { host: hosts.join(',') }), ...(service !== undefined && { service }) };
+function adviceToFinish(run: OpenRun): Advice {
+  const { mode, goal, scope } = run;
+  const { hosts, service, lost } = scope;
+  const place = placeOfScope(scope);
   const isForAll = hosts === undefined && service === undefined;
   const deploy = isForAll ? DEPLOY : command('deploy', place);
 
   switch (mode) {
     case 'restart':
     case 'reboot': {
-      const sameCommand = has_command === true ? ' with the same `--before`' : '';
-      const again = way`Run ${command(mode, place)}${sameCommand} to ${mode === 'reboot' ? 'finish it' : 'do it again'},`;
-      return anyOf(again, way`or ${command('start', place)} to end it here.`);
+      const again = adviceToRepeat(run);
+      return anyOf({ ...again, hint: `${again.hint},` }, way`or ${command('start', place)} to end it here.`);
     }
     case 'stop':
-      return anyOf(way`Run ${command(mode, place)} to finish it,`, way`or ${command('start', place)} to undo it.`);
+      return anyOf(way`Run ${command('start', place)} to undo it,`, way`or ${command(mode, place)} to finish it.`);
     case 'recover':
       return way`Run ${command(mode, {}, lost && { lost: lost.join(',') })} to finish it.`;
-    case 'start':
     case 'rejoin':
+      return way`Run ${command(mode, place)} to finish it: that moves the node's data aside, unless the node works again.`;
+    case 'start':
     case 'register':
     case 'drop':
     case 'adopt':
@@ -162,7 +194,7 @@ function adviceToFinish({ mode, goal, scope: { hosts, service, lost, has_command
 
 /** Returns the unfinished run that has stopped this node and not started it again; null if there is none. */
 export function runThatStopped(view: ClusterView, key: string): UnfinishedRun | null {
-  const node = [...allFrontends(view), ...allBackends(view)].find(one => one.key === key);
+  const node = [...allFrontends(view), ...allBackends(view)].find(candidate => candidate.key === key);
   if (node?.machine == null || isRunningOrRestarting(node) || node.container?.has_failed_to_start) return null;
 
   const record = openRunsOf(view).find(run => run.stopped_nodes[key] !== undefined && !wasStartedSince(node, run));

@@ -1,12 +1,24 @@
 /** Says which list of open runs counts, and which runs a later one has replaced. */
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Verb } from '../../../base/verbs.ts';
-import { allRunNotes, type World } from '../world.ts';
+import { majority } from '../nodes/member-rows.ts';
+import { allRunNotes, runNotesOf, type World } from '../world.ts';
 import type { OpenRun, OpenRuns } from './open-runs.ts';
 
 /** Returns the newest list that a machine has; null if none has one. */
 export function newestOpenRuns(cluster: string, hosts: World['hosts']): OpenRuns | null {
   const copies = allRunNotes(hosts).flatMap(({ open_runs }) => (open_runs?.cluster === cluster ? open_runs : []));
   return copies.toSorted((a, b) => b.generation - a.generation || b.revision - a.revision)[0] ?? null;
+}
+
+/**
+ * Whether the machines that have answered must have the newest list. Each run writes to a majority of the FE machines,
+ * so an older list can hide its end only if such a majority is silent.
+ */
+export function isNewestListSeen({ hosts: declared }: ClusterJson, hosts: World['hosts']): boolean {
+  const frontendHosts = declared.filter(({ fe }) => fe !== null);
+  const silent = frontendHosts.filter(({ address }) => runNotesOf(hosts[address]) === undefined);
+  return silent.length < majority(frontendHosts.length);
 }
 
 /**
@@ -19,17 +31,17 @@ export const isOvertakenByOlderVersion = ({ updated }: OpenRun, hosts: World['ho
       marker !== null && marker.format === undefined && Date.parse(marker.time) > Date.parse(updated),
   );
 
-/** For the work of a verb, the other verb that undoes it, or brings back the nodes that it has left down. */
-const ENDED_BY: Readonly<Partial<Record<Verb, Verb>>> = {
-  start: 'stop',
-  stop: 'start',
-  restart: 'start',
-  reboot: 'start',
+/** For the work of a verb, the other verbs that undo it, or bring back the nodes that it has left down. */
+const ENDED_BY: Readonly<Partial<Record<Verb, readonly Verb[]>>> = {
+  start: ['stop', 'restart'],
+  stop: ['start', 'restart'],
+  restart: ['start'],
+  reboot: ['start'],
 };
 
 /** Whether the later run leaves nothing of the earlier one if it succeeds: it finishes that work, or reverts it. */
 export function takesOverFrom(later: Pick<OpenRun, 'mode' | 'scope'>, earlier: OpenRun): boolean {
-  const doesSuchWork = ['deploy', earlier.mode, ENDED_BY[earlier.mode]].includes(later.mode);
+  const doesSuchWork = ['deploy', earlier.mode, ...(ENDED_BY[earlier.mode] ?? [])].includes(later.mode);
   const { hosts, service } = later.scope;
 
   const includesAll = (addresses: readonly string[] = []): boolean =>
