@@ -20,11 +20,12 @@ export function checkHostAddresses(draft: UnvalidatedCluster): ClusterYamlFindin
   const addresses = draft.hosts.flatMap(({ address }) => address ?? []);
   const master = draft.master_host === undefined ? [] : [draft.master_host];
   const malformed = [...addresses, ...master].flatMap(checkMachineAddress);
+
   return [
     ...malformed,
-    ...duplicates(addresses),
+    ...checkDuplicates(addresses),
     ...checkMixedKinds([...addresses, ...master]),
-    ...loopbackAmongOthers(addresses),
+    ...checkLoopbackAmongOthers(addresses),
   ];
 }
 
@@ -74,74 +75,81 @@ export const checkMalformedIpv4Server = (server: Located<string> | undefined): C
 
 /** Refuses everything that cannot be the address or the name of a machine. */
 export function checkMachineAddress({ value, at }: Located<string>): ClusterYamlFinding[] {
-  const parsed = parseIpv4(value);
-  if (parsed !== undefined) return reserved(parsed, value, at);
+  const octets = parseIpv4(value);
+  if (octets !== undefined) return checkReservedIpv4(octets, value, at);
   if (isMachineAddress(value)) return [];
-  const finding = (code: ClusterYamlFinding['code'], message: string, hint: string): ClusterYamlFinding[] => [
+
+  const refuse = (code: ClusterYamlFinding['code'], message: string, hint: string): ClusterYamlFinding[] => [
     { code, at, message, hint },
   ];
-  const several = expandAddressRange(value);
-  if (several !== undefined) {
-    const entries = several.slice(0, 3).map(one => `\`- ${one}\``);
-    return finding(
+
+  const listed = expandAddressRange(value);
+  if (listed !== undefined) {
+    const entries = listed.slice(0, 3).map(address => `\`- ${address}\``);
+    const noun = isHostNameRatherThanIp(listed[0] ?? '') ? 'names' : 'addresses';
+    return refuse(
       'E_ADDRESS',
-      `\`${value.slice(0, 60)}\` is ${several.length} ${isHostNameRatherThanIp(several[0] ?? '') ? 'names' : 'addresses'}, but each machine needs its own entry.`,
-      `Write ${entries.join(', ')}${several.length > 3 ? ' and so on' : ''}, each on a line: ${quoteCommand('format')} does it.`,
+      `\`${value.slice(0, 60)}\` is ${listed.length} ${noun}, but each machine needs its own entry.`,
+      `Write ${entries.join(', ')}${listed.length > 3 ? ' and so on' : ''}, each on a line: ${quoteCommand('format')} does it.`,
     );
   }
+
   const [, user, machine = ''] = /^([\w.-]+)@(.+)$/.exec(value) ?? [];
   if (user !== undefined && isMachineAddress(machine))
-    return finding(
+    return refuse(
       'E_ADDRESS',
       `\`${value.slice(0, 60)}\` contains a user name.`,
       `Write ${machine}, and ${user} as \`ssh.user\`.`,
     );
-  const meant = correctAddressTypo(value);
-  if (meant !== undefined)
-    return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ${meant.typoDescription}.`, `Write ${meant.address}.`);
+
+  const typo = correctAddressTypo(value);
+  if (typo !== undefined)
+    return refuse('E_ADDRESS', `\`${value.slice(0, 60)}\` ${typo.typoDescription}.`, `Write ${typo.address}.`);
+
   if (value.endsWith('.') && isMachineAddress(value.slice(0, -1)))
-    return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ends with a dot.`, `Write \`${value.slice(0, -1)}\`.`);
+    return refuse('E_ADDRESS', `\`${value.slice(0, 60)}\` ends with a dot.`, `Write \`${value.slice(0, -1)}\`.`);
+
   if (/^\d+(\.\d+){3}\/\d+$/.test(value))
-    return finding('E_ADDRESS', `\`${value}\` is a network, not the address of a machine.`, ONE_ENTRY_EACH_HINT);
-  if (/^[\w.-]+:\d+$/.test(value)) return finding('E_ADDRESS', `\`${value}\` contains a port.`, NO_PORT_HINT);
+    return refuse('E_ADDRESS', `\`${value}\` is a network, not the address of a machine.`, ONE_ENTRY_EACH_HINT);
+  if (/^[\w.-]+:\d+$/.test(value)) return refuse('E_ADDRESS', `\`${value}\` contains a port.`, NO_PORT_HINT);
   if (/^\[?[\da-f]{0,4}:[\da-f]{0,4}:/i.test(value)) return explainBadIpv6(value, at);
+
   if (/^[\d.]+$/.test(value))
-    return finding(
+    return refuse(
       'E_ADDRESS',
       `\`${value}\` is not an IPv4 address.`,
       'Write four numbers from 0 to 255 with dots between them and no leading zeros, such as 192.168.1.10.',
     );
   if (/^localhost$/i.test(value))
-    return finding(
+    return refuse(
       'E_ADDRESS_LOOPBACK',
       `\`${value}\` is the name by which each machine refers to itself.`,
       REACHABLE_ADDRESS_HINT,
     );
-  return finding(
+
+  return refuse(
     'E_ADDRESS',
     `\`${value.slice(0, 60)}\` is neither an IP address nor a host name.`,
     'Write one address such as 192.168.1.10, or one name such as db-1.internal.',
   );
 }
 
-function reserved(
-  [a, , , d]: readonly [number, number, number, number],
-  value: string,
-  at: Span,
-): ClusterYamlFinding[] {
-  const why =
-    a === 0
-      ? 'means “any address”'
-      : a >= 240
-        ? 'is a broadcast or reserved address'
-        : a >= 224
-          ? 'is a multicast address'
-          : d === 0
-            ? 'is the address of a network'
-            : d === 255
-              ? 'is a broadcast address'
-              : undefined;
+type Octets = readonly [number, number, number, number];
+
+/** Returns why no machine can have this IPv4 address, or undefined if a machine can. */
+function whyIpv4IsReserved([first, , , last]: Octets): string | undefined {
+  if (first === 0) return 'means “any address”';
+  if (first >= 240) return 'is a broadcast or reserved address';
+  if (first >= 224) return 'is a multicast address';
+  if (last === 0) return 'is the address of a network';
+  if (last === 255) return 'is a broadcast address';
+  return undefined;
+}
+
+function checkReservedIpv4(octets: Octets, value: string, at: Span): ClusterYamlFinding[] {
+  const why = whyIpv4IsReserved(octets);
   if (why === undefined) return [];
+
   return [
     {
       code: 'E_ADDRESS_RESERVED',
@@ -160,26 +168,32 @@ function explainBadIpv6(value: string, at: Span): ClusterYamlFinding[] {
   const refuse = (code: ClusterYamlFinding['code'], why: string, hint: string): ClusterYamlFinding[] => [
     { code, at, message: `\`${value.slice(0, 60)}\` ${why}.`, hint },
   ];
+
   if (short === undefined)
     return refuse(
       'E_ADDRESS',
       'is not one IPv6 address',
       'Write each machine on a line, as `ip -6 address` shows it, such as fd00::10.',
     );
+
   const why = UNUSABLE_IPV6.find(([start]) => start.test(short))?.[1];
   if (why !== undefined) return refuse('E_ADDRESS_RESERVED', why, REACHABLE_ADDRESS_HINT);
+
   if (/\/\d+$/.test(value) && !value.includes('%'))
     return refuse('E_ADDRESS', 'is a network, not the address of a machine', ONE_ENTRY_EACH_HINT);
+
   return port === undefined
     ? refuse('E_ADDRESS', 'is more than an address', `Write ${short}.`)
     : refuse('E_ADDRESS', 'contains a port', NO_PORT_HINT);
 }
 
-const VERSIONS = { ipv4: 'IPv4', ipv6: 'IPv6' } as const;
+const IP_VERSION_NAMES = { ipv4: 'IPv4', ipv6: 'IPv6' } as const;
 
 /** Returns the kind of an address. All machines of a cluster must have the same kind. */
-export const addressKind = (address: string): 'name' | 'ipv4' | 'ipv6' =>
-  isHostNameRatherThanIp(address) ? 'name' : isIpv6(address) ? 'ipv6' : 'ipv4';
+export function addressKind(address: string): 'name' | 'ipv4' | 'ipv6' {
+  if (isHostNameRatherThanIp(address)) return 'name';
+  return isIpv6(address) ? 'ipv6' : 'ipv4';
+}
 
 /**
  * Refuses a mix of names, IPv4 and IPv6, and reports the addresses that are in the minority. StarRocks would register a
@@ -189,59 +203,63 @@ export const addressKind = (address: string): 'name' | 'ipv4' | 'ipv6' =>
 function checkMixedKinds(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
   const valid = addresses.filter(({ value }) => isMachineAddress(value));
   const count = (kind: string): number => valid.filter(({ value }) => addressKind(value) === kind).length;
-  const [usual = 'ipv4'] = (['ipv4', 'ipv6', 'name'] as const).toSorted((a, b) => count(b) - count(a));
-  const others = valid.filter(({ value }) => addressKind(value) !== usual);
-  return others.map(({ value, at }): ClusterYamlFinding => {
-    if (usual === 'name')
+  const [majorityKind = 'ipv4'] = (['ipv4', 'ipv6', 'name'] as const).toSorted((a, b) => count(b) - count(a));
+  const minority = valid.filter(({ value }) => addressKind(value) !== majorityKind);
+
+  return minority.map(({ value, at }): ClusterYamlFinding => {
+    if (majorityKind === 'name')
       return {
         code: 'E_ADDRESS_NAME',
         at,
         message: `${value} is an address, but the other machines have host names.`,
         hint: 'Write its name here, as `SHOW FRONTENDS` or `SHOW BACKENDS` has it in the column `IP`.',
       };
-    const version = VERSIONS[usual];
-    const write = `Write its ${version} address here, and \`ssh: { ssh_host: ${value} }\` if it is reached`;
+
+    const version = IP_VERSION_NAMES[majorityKind];
+    const advice = `Write its ${version} address here, and \`ssh: { ssh_host: ${value} }\` if it is reached`;
     const kind = addressKind(value);
     return kind === 'name'
       ? {
           code: 'E_ADDRESS_NAME',
           at,
           message: `\`${value}\` is a host name, but the other machines have addresses.`,
-          hint: `${write} by name.`,
+          hint: `${advice} by name.`,
         }
       : {
           code: 'E_ADDRESS_IPV6',
           at,
-          message: `${value} is an ${VERSIONS[kind]} address, but the other machines have ${version} addresses.`,
-          hint: `${write} there.`,
+          message: `${value} is an ${IP_VERSION_NAMES[kind]} address, but the other machines have ${version} addresses.`,
+          hint: `${advice} there.`,
         };
   });
 }
 
-function duplicates(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
-  const seen = new Map<string, Span>();
+function checkDuplicates(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
+  const firstPlaces = new Map<string, Span>();
   return addresses.flatMap(({ value, at }): ClusterYamlFinding[] => {
-    const first = seen.get(value.toLowerCase());
-    if (first === undefined) {
-      seen.set(value.toLowerCase(), at);
+    const firstPlace = firstPlaces.get(value.toLowerCase());
+    if (firstPlace === undefined) {
+      firstPlaces.set(value.toLowerCase(), at);
       return [];
     }
+
     return [
       {
         code: 'E_ADDRESS_DUPLICATE',
         at,
         message: `${value} is written twice, but each machine is one entry with at most one FE.`,
         hint: 'Delete one of the two. For more BEs on one machine, write `be: { count: 2 }`.',
-        related: [{ at: first, message: 'first written here' }],
+        related: [{ at: firstPlace, message: 'first written here' }],
       },
     ];
   });
 }
 
-function loopbackAmongOthers(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
+function checkLoopbackAmongOthers(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
   const valid = addresses.filter(({ value }) => isIpv4(value));
   const loopback = valid.filter(({ value }) => isLoopback(value));
   if (loopback.length === 0 || loopback.length === valid.length) return [];
+
   return loopback.map(({ value, at }) => ({
     code: 'E_ADDRESS_LOOPBACK',
     at,
@@ -266,15 +284,18 @@ const ADDRESS_RANGE = new RegExp(
 const LAST_OCTET_LIST = new RegExp(`^${FIRST_THREE_OCTETS}[[{]?(\\d{1,3}(?:\\s*[,;]\\s*\\d{1,3})+)[\\]}]?$`);
 
 /** Matches a range of host names, such as `db-[3:5].internal`, `db[01-12]` or `db-{3..5}`. */
-const nameRange = /^([\w.-]+)(?:\[(\d{1,3})[:-](\d{1,3})\]|\{(\d{1,3})\.\.(\d{1,3})\})([\w.-]*)$/;
+const NAME_RANGE = /^([\w.-]+)(?:\[(\d{1,3})[:-](\d{1,3})\]|\{(\d{1,3})\.\.(\d{1,3})\})([\w.-]*)$/;
 
 function expandNameRange(text: string): readonly string[] | undefined {
-  const [before, from = '', to, behind] = (nameRange.exec(text) ?? []).slice(1).filter(part => part !== undefined);
+  const [prefix, from = '', to, suffix] = (NAME_RANGE.exec(text) ?? []).slice(1).filter(part => part !== undefined);
+
   const names = Array.from(
     { length: Number(to) - Number(from) + 1 },
-    (_, index) => `${before}${String(Number(from) + index).padStart(from.length, '0')}${behind}`,
+    (_, index) => `${prefix}${String(Number(from) + index).padStart(from.length, '0')}${suffix}`,
   );
-  return names.length > 1 && names.every(name => isHostNameRatherThanIp(name) && isHostName(name)) ? names : undefined;
+
+  const isRange = names.length > 1 && names.every(name => isHostNameRatherThanIp(name) && isHostName(name));
+  return isRange ? names : undefined;
 }
 
 /**
@@ -283,14 +304,19 @@ function expandNameRange(text: string): readonly string[] | undefined {
  */
 export function expandAddressRange(text: string): readonly string[] | undefined {
   if (isIpv4(text)) return undefined;
+
   const [, network = '', from = '', to = ''] = ADDRESS_RANGE.exec(text) ?? [];
   const count = Number(to) - Number(from) + 1;
   if (network !== '' && count > 1 && Number(to) <= 255)
     return Array.from({ length: count }, (_, index) => `${network}${Number(from) + index}`);
-  const [, same = '', last = ''] = LAST_OCTET_LIST.exec(text) ?? [];
-  const listed = last.split(/\D+/).map(end => `${same}${end}`);
-  const all = same === '' ? text.split(/[\s,;]+/).filter(one => one !== '') : listed;
-  return all.length > 1 && all.every(one => isIpv4(one) || shortIpv6(one) === one) ? all : expandNameRange(text);
+
+  const [, sharedOctets = '', lastOctets = ''] = LAST_OCTET_LIST.exec(text) ?? [];
+  const items =
+    sharedOctets === ''
+      ? text.split(/[\s,;]+/).filter(item => item !== '')
+      : lastOctets.split(/\D+/).map(octet => `${sharedOctets}${octet}`);
+  const isList = items.length > 1 && items.every(item => isIpv4(item) || shortIpv6(item) === item);
+  return isList ? items : expandNameRange(text);
 }
 
 /** Returns `192.168.1.10` for `192.168.001.010`. */
@@ -302,7 +328,8 @@ export const stripLeadingZeros = (text: string): string => text.replaceAll(/(?<!
  */
 export function correctAddressTypo(text: string): { typoDescription: string; address: string } | undefined {
   if (text.length > MAX_ADDRESS_TEXT) return undefined;
-  const slips: readonly (readonly [slip: string, corrected: string])[] = [
+
+  const typos: readonly (readonly [description: string, corrected: string])[] = [
     ['has leading zeros, which programs read as another address', stripLeadingZeros(text)],
     ['has letters that look like digits', text.replaceAll(/[oO]/g, '0').replaceAll(/[lI|]/g, '1')],
     ['is followed by a comment that lacks its space or its `#`', text.replace(/\s*(#|\/\/|\().*$/, '')],
@@ -314,8 +341,9 @@ export function correctAddressTypo(text: string): { typoDescription: string; add
     ['contains a user name', text.replace(/^[\w.-]+@/, '')],
     ['is a URL', text.replace(/^\w+:\/\/([^/:@]+)(?::\d+)?(?:\/.*)?$/, '$1')],
   ];
-  const found = slips.find(([, corrected]) => corrected !== text && isIpv4(corrected));
-  return found === undefined ? undefined : { typoDescription: found[0], address: found[1] };
+
+  const typo = typos.find(([, corrected]) => corrected !== text && isIpv4(corrected));
+  return typo === undefined ? undefined : { typoDescription: typo[0], address: typo[1] };
 }
 
 /** Refuses an address under a key such as `monitoring.host` that is not among the hosts. */
@@ -325,10 +353,12 @@ export function checkAddressIsListedInHosts(
   { code, yamlKeyPath }: Pick<ClusterYamlFinding, 'code'> & { readonly yamlKeyPath: string },
 ): ClusterYamlFinding[] {
   if (!allAddressesValid(hosts) || hosts.some(({ address }) => address?.value === value)) return [];
-  const alone = `{ address: ${value}, fe: none, ${shared_data === undefined ? 'be' : 'cn'}: none }`;
-  const hint =
-    isMachineAddress(value) && hosts.every(({ address }) => addressKind(address?.value ?? '') === addressKind(value))
-      ? `Add \`${alone}\` to \`hosts\`, or write the address of one of them.`
-      : 'Write the address of one of the hosts.';
+
+  const entry = `{ address: ${value}, fe: none, ${shared_data === undefined ? 'be' : 'cn'}: none }`;
+  const couldBeHost =
+    isMachineAddress(value) && hosts.every(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
+  const hint = couldBeHost
+    ? `Add \`${entry}\` to \`hosts\`, or write the address of one of them.`
+    : 'Write the address of one of the hosts.';
   return [{ code, at, message: `\`${yamlKeyPath}\` is ${value}, which is not among the hosts.`, hint }];
 }

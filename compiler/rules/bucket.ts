@@ -47,15 +47,17 @@ export const checkBucketSettings = (bucket: BucketLines, owner: string): Cluster
 /** Reports misspelt properties now. An FE would refuse them only after the cluster is already running. */
 const checkPropertyNames = (bucket: BucketLines, owner: string): ClusterYamlFinding[] =>
   [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): ClusterYamlFinding[] => {
-    const meant = S3_VOLUME_PROPERTIES.includes(name) ? undefined : propertyLike(name);
+    const intended = S3_VOLUME_PROPERTIES.includes(name) ? undefined : propertyLike(name);
     const refuse = (hint: string): ClusterYamlFinding[] => [
       { code: 'E_UNKNOWN_KEY', at: key, message: `${owner} has no property \`${name}\`.`, hint },
     ];
+
     if (/^(aws[._]s3[._])?(bucket(_name)?|path)$/.test(name))
       return refuse('The bucket and its folder belong in `location`: `s3://BUCKET/FOLDER`.');
-    if (meant === undefined) return [];
+    if (intended === undefined) return [];
+
     return refuse(
-      hasBucketProperty(bucket, meant) ? `Delete the line: \`${meant}\` is there too.` : `Write \`${meant}\`.`,
+      hasBucketProperty(bucket, intended) ? `Delete the line: \`${intended}\` is there too.` : `Write \`${intended}\`.`,
     );
   });
 
@@ -68,9 +70,10 @@ export function propertyLike(name: string): string | undefined {
   const dotted = volumePropertyName(name);
   if (!dotted.startsWith('aws.s3.')) return dotted === name ? undefined : dotted;
   if (S3_VOLUME_PROPERTIES.includes(dotted)) return dotted;
-  const switched = dotted.replace(/^aws\.s3\.((use|enable)_)?/, '');
+
+  const switchName = dotted.replace(/^aws\.s3\.((use|enable)_)?/, '');
   return (
-    S3_VOLUME_PROPERTIES.find(one => one.endsWith(`.enable_${switched}`)) ??
+    S3_VOLUME_PROPERTIES.find(property => property.endsWith(`.enable_${switchName}`)) ??
     nearestMatch(dotted, S3_VOLUME_PROPERTIES, 2)
   );
 }
@@ -82,15 +85,15 @@ interface BucketAddressLines {
 
 function checkBucketAddress({ location, properties }: BucketAddressLines): ClusterYamlFinding[] {
   const [, bucket] = /^s3:\/\/([^/]*)/.exec(location?.value ?? '') ?? [];
-  const endpoint = urlOf(confLinesAsRecord(properties)['aws.s3.endpoint'] ?? '');
+  const endpoint = parseEndpoint(confLinesAsRecord(properties)['aws.s3.endpoint'] ?? '');
+
   return [
     ...(location === undefined ? [] : checkLocation(location, bucket, endpoint)),
     ...properties.flatMap(line => {
       if (confValueText(line.value) === '' || isSurelySecret(line)) return [];
       if (line.name.endsWith('.endpoint')) return checkEndpoint(line, bucket);
-      return line.name === 'aws.s3.region'
-        ? formatError(line.value, wrongRegion(confValueText(line.value), endpoint))
-        : [];
+      if (line.name !== 'aws.s3.region') return [];
+      return formatError(line.value, whyRegionIsWrong(confValueText(line.value), endpoint));
     }),
   ];
 }
@@ -109,7 +112,7 @@ const formatError = (
 const LOGIN_IN_URL_HINT = 'Write it without the login, and name the variables with the keys under `secrets`.';
 
 /** Parses an S3 endpoint as a URL. The scheme is optional, as it is for StarRocks. */
-function urlOf(endpoint: string): URL | undefined {
+function parseEndpoint(endpoint: string): URL | undefined {
   const text = endpoint.includes('://') ? endpoint : `http://${endpoint}`;
   return URL.canParse(text) ? new URL(text) : undefined;
 }
@@ -128,18 +131,21 @@ function checkLocation(
     return [plaintextSecretFinding('location', location.at, LOGIN_IN_URL_HINT)];
   if (/^\w+:\/\/.*\s/.test(location.value))
     return formatError(location, { message: 'The location has a space.', hint: 'Choose a name without spaces.' });
+
   const [placeholder] = /<[^>]*>/.exec(location.value) ?? [];
   if (placeholder !== undefined)
     return formatError(location, {
       message: `\`${placeholder.slice(0, 60)}\` is a placeholder.`,
       hint: 'Write your own name in its place.',
     });
+
   if (bucket === undefined) return [];
   const isServer =
     /:\d+$|@|\.amazonaws\.com(\.cn)?$/.test(bucket) ||
     isIpv4(bucket) ||
     (bucket.includes('.') && bucket === endpoint?.hostname);
   if (!isServer) return [];
+
   return formatError(location, {
     message: 'The location names a server where its bucket belongs.',
     hint: 'The location is `s3://BUCKET/FOLDER`. The server goes into `aws.s3.endpoint` under `properties`.',
@@ -149,20 +155,26 @@ function checkLocation(
 function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefined): ClusterYamlFinding[] {
   const text = confValueText(value);
   if (/^(\w+:\/\/)?[^/:@]*:(?!\/\/)[^@]*@/.test(text)) return [plaintextSecretFinding(name, key, LOGIN_IN_URL_HINT)];
-  const url = urlOf(text);
+
+  const url = parseEndpoint(text);
   const hint = 'Write the server alone, such as `http://minio.internal:9000`.';
   // A URL parser skips some blanks, and reads `http:/minio` as a server named `http`.
-  if (url === undefined || /[\s?#,;]/.test(text) || /^https?$/.test(url.hostname) || !/^https?:$/.test(url.protocol)) {
-    const what = /^s3[an]?:/i.test(text) ? 'is a bucket, which belongs in `location`' : 'is not the URL of one server';
-    return formatError(value, { message: `\`${name}\` ${what}.`, hint });
+  const isServerUrl =
+    url !== undefined && !/[\s?#,;]/.test(text) && !/^https?$/.test(url.hostname) && /^https?:$/.test(url.protocol);
+  if (!isServerUrl) {
+    const why = /^s3[an]?:/i.test(text) ? 'is a bucket, which belongs in `location`' : 'is not the URL of one server';
+    return formatError(value, { message: `\`${name}\` ${why}.`, hint });
   }
-  const server = name === 'aws.s3.endpoint' ? withoutBucket(url, bucket) : undefined;
-  if (server === undefined && /^\/(browser|login|buckets)(\/|$)/.test(url.pathname))
+
+  const server = name === 'aws.s3.endpoint' ? serverWithoutBucket(url, bucket) : undefined;
+  const isConsolePage = server === undefined && /^\/(browser|login|buckets)(\/|$)/.test(url.pathname);
+  if (isConsolePage)
     return formatError(value, {
       message: `\`${name}\` is a page of the console of a storage server, not its API.`,
       hint: 'Write the address of the API, without a path. MinIO has it on port 9000, and the console on 9001.',
     });
   if (server === undefined) return [];
+
   const scheme = text.includes('://') ? `${url.protocol}//` : '';
   return formatError(value, {
     message: `\`${name}\` has the name of the bucket in it, which StarRocks adds from \`location\`.`,
@@ -174,23 +186,26 @@ function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefine
  * If an endpoint URL contains the bucket's name, as a subdomain or as the first folder, returns the server without it.
  * Otherwise returns undefined.
  */
-function withoutBucket({ host, pathname }: URL, bucket: string | undefined): string | undefined {
+function serverWithoutBucket({ host, pathname }: URL, bucket: string | undefined): string | undefined {
   if (pathname.split('/')[1] === bucket) return host;
-  const [, first, server] = /^(.+?)\.((?:s3[.-]|oss-|cos\.|obs\.).+\..+)$/.exec(host) ?? [];
+
+  const [, subdomain, server] = /^(.+?)\.((?:s3[.-]|oss-|cos\.|obs\.).+\..+)$/.exec(host) ?? [];
   // Exempt AWS PrivateLink endpoints (`.vpce.`): they begin with the literal word `bucket`, not with a bucket's name.
-  return first === bucket && !host.includes('.vpce.') ? server : undefined;
+  return subdomain === bucket && !host.includes('.vpce.') ? server : undefined;
 }
 
 /** Checks the form of a region: strictly for AWS, and loosely for other services, which choose their own names. */
-function wrongRegion(region: string, endpoint: URL | undefined): MessageAndHint | undefined {
-  const [meant] = AWS_REGION.exec(region.toLowerCase().replaceAll('_', '-')) ?? [];
+function whyRegionIsWrong(region: string, endpoint: URL | undefined): MessageAndHint | undefined {
+  const [awsRegion] = AWS_REGION.exec(region.toLowerCase().replaceAll('_', '-')) ?? [];
   const isAws = endpoint === undefined || isAwsEndpoint(endpoint.hostname);
-  if (isAws ? meant === region : /^[\w.:-]+$/.test(region)) return undefined;
+  const isValid = isAws ? awsRegion === region : /^[\w.:-]+$/.test(region);
+  if (isValid) return undefined;
+
   return {
     message: `\`${region.slice(0, 60)}\` is not the name of a region${isAws ? ' of AWS' : ''}.`,
     hint:
-      meant === undefined
+      awsRegion === undefined
         ? 'Write it in the form of `eu-central-1`. Providers other than AWS also need `aws.s3.endpoint`.'
-        : `Write \`${meant}\`.`,
+        : `Write \`${awsRegion}\`.`,
   };
 }

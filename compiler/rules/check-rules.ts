@@ -36,7 +36,7 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 import { checkValueCharacters } from './value-characters.ts';
 import { checkVariableValues } from './variable-values.ts';
 
-const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = [
+const RULES: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = [
   checkHostAddresses,
   checkBracketedIpv6,
   checkIpv6,
@@ -91,25 +91,26 @@ export function checkRules(
   schemaFindings: readonly ClusterYamlFinding[],
   previous: unknown,
 ): ClusterYamlFinding[] {
-  const slips = checkMistypedAddresses(draft, previous);
+  const mistypedAddresses = checkMistypedAddresses(draft, previous);
   // The other rules take such an address for a name, and would report a mix of names and addresses.
-  const others = rules
-    .flatMap(rule => rule(draft))
-    .filter(({ code }) => slips.length === 0 || code !== 'E_ADDRESS_NAME');
-  const all = [...slips, ...others];
-  const byRules = uniqueBy(all, one => `${one.code} ${placeKey(one)}`);
-  const mistyped = schemaFindings.filter(({ code }) => code === 'E_TYPE');
-  const byCharacters = withoutReportedPlaces(checkValueCharacters(draft), [...byRules, ...mistyped]);
-  const found = [...byRules, ...byCharacters];
-  return [...found, ...withoutReportedPlaces(schemaFindings, found)];
+  const otherFindings = RULES.flatMap(rule => rule(draft)).filter(
+    ({ code }) => mistypedAddresses.length === 0 || code !== 'E_ADDRESS_NAME',
+  );
+  const byRules = uniqueBy([...mistypedAddresses, ...otherFindings], finding => `${finding.code} ${placeKey(finding)}`);
+
+  const typeErrors = schemaFindings.filter(({ code }) => code === 'E_TYPE');
+  const byCharacters = withoutReportedPlaces(checkValueCharacters(draft), [...byRules, ...typeErrors]);
+
+  const findings = [...byRules, ...byCharacters];
+  return [...findings, ...withoutReportedPlaces(schemaFindings, findings)];
 }
 
-/** Returns the findings at places to which no error of `known` points. */
+/** Returns the findings at places to which no error of `reported` points. */
 function withoutReportedPlaces(
   findings: readonly ClusterYamlFinding[],
-  known: readonly ClusterYamlFinding[],
+  reported: readonly ClusterYamlFinding[],
 ): ClusterYamlFinding[] {
-  const places = new Set(known.filter(({ code }) => code.startsWith('E_')).map(placeKey));
+  const places = new Set(reported.filter(({ code }) => code.startsWith('E_')).map(placeKey));
   return findings.filter(finding => !places.has(placeKey(finding)));
 }
 

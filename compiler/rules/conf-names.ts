@@ -28,6 +28,7 @@ const distinctLines = (lines: ConfLines): ConfLines => uniqueBy(lines, line => l
 const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =>
   lines.flatMap(({ name, key }): ClusterYamlFinding[] => {
     if (!/^[a-z]/.test(name) || isCompilerOwnedKey(name) || knownConfKeys[file].has(name)) return [];
+
     const hint = hintForUnknownKey(name, file);
     const message = `StarRocks ignores \`${name}\`: ${file.replace('_', '.')} has no such key.`;
     return hint === undefined ? [] : [{ code: 'W_CONF_KEY', at: key, message, hint }];
@@ -41,12 +42,13 @@ function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
   if (sessionVariables.has(name)) return 'It is a SQL variable: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))
     return 'Object storage is described once, under `shared_data`: move it there.';
-  const other = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
-  if (knownConfKeys[other].has(name)) return `Write it under \`${other}\`.`;
-  const near = nearestName(name, knownConfKeys[file]);
-  return near === undefined
-    ? undefined
-    : `Did you mean \`${near}\`? ${whyConfKeyIsForbidden(near, file)?.hint ?? ''}`.trim();
+
+  const otherFile = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
+  if (knownConfKeys[otherFile].has(name)) return `Write it under \`${otherFile}\`.`;
+
+  const nearest = nearestName(name, knownConfKeys[file]);
+  if (nearest === undefined) return undefined;
+  return `Did you mean \`${nearest}\`? ${whyConfKeyIsForbidden(nearest, file)?.hint ?? ''}`.trim();
 }
 
 const nearestName = (name: string, names: ReadonlySet<string>): string | undefined =>
@@ -60,13 +62,20 @@ function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
   if (NON_GLOBAL_VARIABLES.has(name))
     return [{ code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: 'Delete the line.' }];
   if (knownSqlVariables.has(name)) return [];
+
   const message = `StarRocks has no variable \`${name}\`.`;
-  const file = (['fe_conf', 'be_conf'] as const).find(one => knownConfKeys[one].has(name));
-  const near = file === undefined ? nearestName(name.replace(/^(@@)?global[. ]/i, ''), knownSqlVariables) : undefined;
-  const hint = file === undefined ? near && `Did you mean \`${near}\`?` : `Write it under \`defaults.${file}\`.`;
+  const hint = hintForUnknownVariable(name);
   if (!/^[a-z][a-z0-9_]*$/.test(name))
     return [{ code: 'E_VALUE', at, message, hint: hint ?? 'A name has lower-case letters, digits and `_`.' }];
   return hint === undefined ? [] : [{ code: 'W_VARIABLE', at, message, hint }];
+}
+
+function hintForUnknownVariable(name: string): string | undefined {
+  const file = (['fe_conf', 'be_conf'] as const).find(confFile => knownConfKeys[confFile].has(name));
+  if (file !== undefined) return `Write it under \`defaults.${file}\`.`;
+
+  const nearest = nearestName(name.replace(/^(@@)?global[. ]/i, ''), knownSqlVariables);
+  return nearest && `Did you mean \`${nearest}\`?`;
 }
 
 /** Warns of settings with which BEs write data that older releases cannot read. */
@@ -77,13 +86,10 @@ export const checkIrreversibleSettings = ({
   hosts
     .flatMap(({ be_conf }) => be_conf)
     .flatMap(({ name, key, value }): ClusterYamlFinding[] => {
-      const found = IRREVERSIBLE_SETTINGS.find(one => one.name === name);
-      if (
-        found === undefined ||
-        confValueText(value) !== found.value ||
-        !isAtLeast(version?.value ?? '', found.sinceRelease)
-      )
-        return [];
-      const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(found.sinceRelease)} cannot read: you cannot roll back, even after you delete the line.`;
+      const setting = IRREVERSIBLE_SETTINGS.find(irreversible => irreversible.name === name);
+      if (setting === undefined || confValueText(value) !== setting.value) return [];
+      if (!isAtLeast(version?.value ?? '', setting.sinceRelease)) return [];
+
+      const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(setting.sinceRelease)} cannot read: you cannot roll back, even after you delete the line.`;
       return [{ code: 'W_CONF_KEY', at: key, message, hint: 'Delete the line now if you may need to roll back.' }];
     });

@@ -1,6 +1,6 @@
 import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { normalizeValueOfKind, parseBooleanWord, parseDurationMs } from '../forms/value-kinds.ts';
-import { type ConfValueKind, confValueKind, maxConfInteger } from '../releases/known-settings.ts';
+import { type ConfFile, type ConfValueKind, confValueKind, maxConfInteger } from '../releases/known-settings.ts';
 import type { ConfMappingKind } from '../schema/keys.ts';
 import { type ConfLines, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
@@ -16,11 +16,11 @@ export interface ConfValueCheckResult {
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
 export const checkConfValues = ({ hosts, shared_data, backup }: UnvalidatedCluster): ClusterYamlFinding[] => [
-  ...hosts.flatMap(({ fe_conf, be_conf }) => [...check(fe_conf, 'fe_conf'), ...check(be_conf, 'be_conf')]),
-  ...[shared_data, backup].flatMap(bucket => check(bucket?.properties ?? [], 'volume')),
+  ...hosts.flatMap(({ fe_conf, be_conf }) => [...checkLines(fe_conf, 'fe_conf'), ...checkLines(be_conf, 'be_conf')]),
+  ...[shared_data, backup].flatMap(bucket => checkLines(bucket?.properties ?? [], 'volume')),
 ];
 
-const check = (lines: ConfLines, reader: ConfMappingKind): ClusterYamlFinding[] =>
+const checkLines = (lines: ConfLines, reader: ConfMappingKind): ClusterYamlFinding[] =>
   lines.flatMap(({ name, value }) => {
     const { problem } = readConfValue(name, confValueText(value), reader);
     return problem === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...problem }];
@@ -36,33 +36,55 @@ const CHECKED_BY_OTHER_RULES = /(_port|log_roll_(num|size_mb))$/;
 export function readConfValue(name: string, text: string, reader: ConfMappingKind): ConfValueCheckResult {
   // `checkConf` already refuses a value that is too long.
   if (text === '' || text.length > MAX_CONF_VALUE_LENGTH || text.includes('${') || isCompilerOwnedKey(name)) return {};
+
   const kind = kindOf(name, reader);
   if (kind === undefined || kind === 'truth') return readBoolean(name, text, reader, kind === 'truth');
+
   // Write `30.0` as `30` for a duration: a BE holds durations as integers, which take no fraction.
-  const [, whole] = TIME_UNIT_SUFFIXES.some(([end]) => end.test(name))
-    ? (/^0*(\d+)(?:\.0{1,2})?$/.exec(text) ?? [])
-    : [];
-  if (whole !== undefined && whole !== text) return { correctedText: whole };
-  const correctedText = forms[kind].form.test(text) ? text : plainNumberForKey(text, kind, name);
-  const node = reader === 'be_conf' ? 'a BE' : 'an FE';
-  if (correctedText !== undefined && reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name)) {
-    const largest = maxConfInteger(reader, name);
-    const [limit, bound, side] = correctedText.startsWith('-')
-      ? [-largest - 1n, 'least', 'more']
-      : [largest, 'most', 'less'];
-    const message = `\`${name}\` is at ${bound} ${limit}, and ${node} does not start with \`${text}\`.`;
-    if (
-      !forms.whole.form.test(correctedText) ||
-      BigInt(correctedText) > largest ||
-      BigInt(correctedText) < -largest - 1n
-    )
-      return { problem: { message, hint: `Write ${limit} or ${side}.` } };
+  const isDuration = TIME_UNIT_SUFFIXES.some(([suffix]) => suffix.test(name));
+  const integer = isDuration ? /^0*(\d+)(?:\.0{1,2})?$/.exec(text)?.[1] : undefined;
+  if (integer !== undefined && integer !== text) return { correctedText: integer };
+
+  const correctedText = NUMBER_FORMS[kind].pattern.test(text) ? text : plainNumberForKey(text, kind, name);
+  if (correctedText !== undefined) {
+    const hasLimits = reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name);
+    const problem = hasLimits ? whyIntegerIsOutOfRange(name, text, correctedText, reader) : undefined;
+    if (problem !== undefined) return { problem };
+    return correctedText === text ? {} : { correctedText };
   }
-  if (correctedText !== undefined) return correctedText === text ? {} : { correctedText };
+
   if (CHECKED_BY_OTHER_RULES.test(name) && Number.isNaN(Number(text))) return {};
+
   const effect = kind === 'memory' ? 'does not read' : 'does not start with';
-  const message = `\`${name}\` is ${forms[kind].what}, and ${node} ${effect} \`${text}\`.`;
-  return { problem: { message, hint: hintFor(text, kind) } };
+  const message = `\`${name}\` is ${NUMBER_FORMS[kind].description}, and ${nodeThatReads(reader)} ${effect} \`${text}\`.`;
+  return { problem: { message, hint: hintForUnreadNumber(text, kind) } };
+}
+
+const nodeThatReads = (reader: ConfMappingKind): string => (reader === 'be_conf' ? 'a BE' : 'an FE');
+
+/**
+ * Returns the problem with an integer that does not fit into the type of its key, or undefined if it fits.
+ * @param text the value as it is written
+ * @param integer the same value without a unit
+ */
+function whyIntegerIsOutOfRange(
+  name: string,
+  text: string,
+  integer: string,
+  file: ConfFile,
+): MessageAndHint | undefined {
+  const largest = maxConfInteger(file, name);
+  const smallest = -largest - 1n;
+  const fits = NUMBER_FORMS.whole.pattern.test(integer) && BigInt(integer) >= smallest && BigInt(integer) <= largest;
+  if (fits) return undefined;
+
+  const { limit, bound, side } = integer.startsWith('-')
+    ? { limit: smallest, bound: 'least', side: 'more' }
+    : { limit: largest, bound: 'most', side: 'less' };
+  return {
+    message: `\`${name}\` is at ${bound} ${limit}, and ${nodeThatReads(file)} does not start with \`${text}\`.`,
+    hint: `Write ${limit} or ${side}.`,
+  };
 }
 
 function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefined {
@@ -77,25 +99,28 @@ function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefine
  * @param isKnown true if the key is known to be boolean; for other keys, `1` may be a number
  */
 function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnown: boolean): ConfValueCheckResult {
-  const known = isKnown ? normalizeValueOfKind('truth', text) : undefined;
-  const meant = known === undefined ? parseBooleanWord(text) : known === 'true';
-  const isRead = reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || meant === false;
-  if (isRead || (meant === undefined && !isKnown)) return {};
-  if (isKnown && meant !== undefined) return { correctedText: String(meant) };
-  const message = `\`${name}\` is the text \`${text}\`, which StarRocks does not read as ${meant ?? '`true` or `false`'}.`;
-  const hint = meant === undefined ? 'Write `true` or `false`.' : `Write \`${meant}\`, without quotes.`;
+  const normalized = isKnown ? normalizeValueOfKind('truth', text) : undefined;
+  const intended = normalized === undefined ? parseBooleanWord(text) : normalized === 'true';
+  const isReadAsIntended =
+    reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || intended === false;
+  if (isReadAsIntended || (intended === undefined && !isKnown)) return {};
+
+  if (isKnown && intended !== undefined) return { correctedText: String(intended) };
+
+  const message = `\`${name}\` is the text \`${text}\`, which StarRocks does not read as ${intended ?? '`true` or `false`'}.`;
+  const hint = intended === undefined ? 'Write `true` or `false`.' : `Write \`${intended}\`, without quotes.`;
   return { problem: { message, hint } };
 }
 
-const forms = {
-  whole: { form: /^-?\d+$/, what: 'a whole number' },
-  number: { form: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, what: 'a number' },
+const NUMBER_FORMS = {
+  whole: { pattern: /^-?\d+$/, description: 'a whole number' },
+  number: { pattern: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, description: 'a number' },
   // The syntax of a memory amount in StarRocks' parse_util.cpp; -1 means no limit.
-  memory: { form: /^(-1|\d+ *[B%]?|\d*\.?\d+ *[KMGT])$/i, what: 'an amount of memory or a percentage' },
+  memory: { pattern: /^(-1|\d+ *[B%]?|\d*\.?\d+ *[KMGT])$/i, description: 'an amount of memory or a percentage' },
 };
 
 /** Suffixes of conf keys that name a unit of time, such as `_seconds`, each with that unit's length in milliseconds. */
-const TIME_UNIT_SUFFIXES: readonly (readonly [end: RegExp, milliseconds: number])[] = [
+const TIME_UNIT_SUFFIXES: readonly (readonly [suffix: RegExp, milliseconds: number])[] = [
   [/_(ms|millis|milliseconds?)$/, 1],
   [/_(s|secs?|seconds?)$/, 1000],
   [/_(min|mins|minutes?)$/, 60_000],
@@ -104,7 +129,7 @@ const TIME_UNIT_SUFFIXES: readonly (readonly [end: RegExp, milliseconds: number]
 ];
 
 /** Suffixes of conf keys that name a unit of size, such as `_mb`, each with the number of bytes in that unit. */
-const SIZE_UNIT_SUFFIXES: readonly (readonly [end: RegExp, bytes: number])[] = [
+const SIZE_UNIT_SUFFIXES: readonly (readonly [suffix: RegExp, bytes: number])[] = [
   [/_bytes$/, 1],
   [/_(mb|mbytes)$/, 2 ** 20],
   [/_gb$/, 2 ** 30],
@@ -114,23 +139,29 @@ const SIZE_UNIT_SUFFIXES: readonly (readonly [end: RegExp, bytes: number])[] = [
  * Converts a value such as `30s` or `2G` to the plain number that StarRocks reads, in the unit that the key's name ends
  * with. Returns undefined if it cannot.
  */
-export function plainNumberForKey(text: string, kind: keyof typeof forms, name: string): string | undefined {
-  const isRead = (clean: string): boolean => forms[kind].form.test(clean);
+export function plainNumberForKey(text: string, kind: keyof typeof NUMBER_FORMS, name: string): string | undefined {
+  const isRead = (clean: string): boolean => NUMBER_FORMS[kind].pattern.test(clean);
+
   if (kind === 'memory') {
     const [, amount, unit] = /^(\d*\.?\d+) *([KMGT])i?b$/i.exec(text) ?? [];
     return amount === undefined ? normalizeValueOfKind('share', text, isRead) : `${amount}${unit}`;
   }
+
   // `1,500` is ambiguous where fractions are allowed: many countries write 1.5 that way.
   if (kind === 'number' && /^\d+,\d+$/.test(text)) return undefined;
   const whole = normalizeValueOfKind('whole', text, isRead);
   if (whole !== undefined) return whole;
-  const [, bytesOfUnit = Number.NaN] = SIZE_UNIT_SUFFIXES.find(([end]) => end.test(name)) ?? [];
-  const amount = (bytesIn(text) ?? Number.NaN) / bytesOfUnit;
-  if (Number.isInteger(amount)) return String(amount);
-  const [, unit = 0] = TIME_UNIT_SUFFIXES.find(([end]) => end.test(name)) ?? [];
-  const count = unit === 0 ? Number.NaN : (parseDurationMs(text) ?? Number.NaN) / unit;
-  if (Number.isInteger(count)) return String(count);
+
+  const [, bytesPerUnit = Number.NaN] = SIZE_UNIT_SUFFIXES.find(([suffix]) => suffix.test(name)) ?? [];
+  const size = (bytesIn(text) ?? Number.NaN) / bytesPerUnit;
+  if (Number.isInteger(size)) return String(size);
+
+  const [, msPerUnit] = TIME_UNIT_SUFFIXES.find(([suffix]) => suffix.test(name)) ?? [];
+  const duration = msPerUnit === undefined ? Number.NaN : (parseDurationMs(text) ?? Number.NaN) / msPerUnit;
+  if (Number.isInteger(duration)) return String(duration);
+
   if (!/_percent(age)?$/.test(name)) return undefined;
+
   const [, percent] = /^(\d+(?:\.\d+)?) *%$/.exec(normalizeValueOfKind('share', text) ?? text) ?? [];
   return percent !== undefined && Number(percent) > 0 && isRead(percent) ? percent : undefined;
 }
@@ -141,8 +172,9 @@ function bytesIn(text: string): number | undefined {
   return exact === undefined ? parseSize(normalizeValueOfKind('size', text) ?? '') : Number(exact);
 }
 
-function hintFor(text: string, kind: keyof typeof forms): string {
+function hintForUnreadNumber(text: string, kind: keyof typeof NUMBER_FORMS): string {
   if (kind === 'memory') return 'For example `50G`.';
+
   const bytes = bytesIn(text);
-  return bytes === undefined ? `Write ${forms[kind].what}.` : `Write ${bytes}, if it counts bytes.`;
+  return bytes === undefined ? `Write ${NUMBER_FORMS[kind].description}.` : `Write ${bytes}, if it counts bytes.`;
 }

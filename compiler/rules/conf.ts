@@ -43,7 +43,7 @@ const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
 );
 
 /** Matches a path inside the container, which users copy from a container's conf file. */
-const inContainer = /^(\$\{STARROCKS_HOME\}|\/opt\/starrocks\/)/;
+const CONTAINER_PATH = /^(\$\{STARROCKS_HOME\}|\/opt\/starrocks\/)/;
 
 /**
  * Paths that the compiler writes itself, but that 0.1.0 let users set. A line with exactly this value is harmless, so
@@ -64,10 +64,10 @@ const repeatsCompilerPath = (name: string, value: YamlNode): boolean =>
 export const isCompilerOwnedKey = (key: string): boolean => COMPILER_OWNED_KEYS.has(key);
 
 /** Keys for manual recovery. If one stays in a conf file, it breaks the quorum or the metadata at a later start. */
-const recovery = ['bdbje_reset_election_group', 'metadata_failure_recovery', 'start_with_incomplete_meta'];
+const RECOVERY_KEYS = ['bdbje_reset_election_group', 'metadata_failure_recovery', 'start_with_incomplete_meta'];
 
 /** If they are on, these keys lock the deploy out of the cluster, or the FEs out of each other. */
-const locksOut: ReadonlyMap<string, MessageAndHint> = new Map(
+const LOCK_OUT_KEYS: ReadonlyMap<string, MessageAndHint> = new Map(
   Object.entries({
     ssl_force_secure_transport: {
       message:
@@ -120,24 +120,26 @@ const RETIRED_KEYS: Readonly<Record<ConfFile, Readonly<Record<string, RetiredKey
   },
 };
 
-// Matches a valid conf key. Upper case is refused, because StarRocks runs such lines through the shell's `eval`.
-const confKey = /^[a-z][a-z0-9_]*$/;
+/** Matches a valid conf key. Upper case is refused, because StarRocks runs such lines through the shell's `eval`. */
+const CONF_KEY = /^[a-z][a-z0-9_]*$/;
 
 export const MAX_CONF_VALUE_LENGTH = 1024;
-const confValue = new RegExp(`^[ -~]{1,${MAX_CONF_VALUE_LENGTH}}$`);
+const CONF_VALUE = new RegExp(`^[ -~]{1,${MAX_CONF_VALUE_LENGTH}}$`);
 
 export function checkConf({ hosts, shared_data, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
   const release = version?.value ?? '';
+
   return hosts.flatMap(host => {
     const fe: Context = { file: 'fe_conf', release, host, isSharedData: shared_data !== undefined };
     const be: Context = { ...fe, file: 'be_conf' };
-    const others = host.fe_conf.filter(({ name }) => !isStorageKey(name));
+    const linesBesideStorage = host.fe_conf.filter(({ name }) => !isStorageKey(name));
+
     return [
       ...checkLines(host.fe_conf, fe),
       ...checkLines(host.be_conf, be),
       ...checkLines(confSecrets(host.fe_secrets), fe),
       ...checkLines(confSecrets(host.be_secrets), be),
-      ...checkPlaintextConfSecrets(others, host.fe_java_options, 'fe'),
+      ...checkPlaintextConfSecrets(linesBesideStorage, host.fe_java_options, 'fe'),
       // If the file has `shared_data`, `checkSharedData` already refuses all storage lines in `fe_conf`.
       ...(fe.isSharedData ? [] : checkStorageSecrets(host, release)),
       ...checkPlaintextConfSecrets(host.be_conf, host.be_java_options, 'be'),
@@ -170,8 +172,10 @@ const withPlainFalse = (line: ConfLine): ConfLine =>
 
 function checkLines(lines: ConfLines, context: Context): ClusterYamlFinding[] {
   const { file, release } = context;
+
   return lines.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
     if (repeatsCompilerPath(name, value)) return [];
+
     const written = value.kind === 'scalar' ? String(value.value) : '';
     const reason =
       refuseContainerPath(name, written, file) ??
@@ -183,6 +187,7 @@ function checkLines(lines: ConfLines, context: Context): ClusterYamlFinding[] {
         ...warnOfRetiredKey(name, key, file, release),
         ...warnOfEmergencySetting(name, written, key),
       ];
+
     // Give no advice about the value's form, because the whole line must be removed.
     const hint = hintByValue(name, written, context) ?? reason.hint;
     return [
@@ -206,13 +211,18 @@ function isOnlyForComputeNode(key: Span, { host }: Context): boolean {
 const KEYS_OF_COMPUTE_NODE = { ports: 'cn.ports', 'be.mem_limit': 'cn.mem_limit', 'be.storage': 'cn.cache' };
 
 const withKeysOfComputeNode = (hint: string): string =>
-  Object.entries(KEYS_OF_COMPUTE_NODE).reduce((text, [ofBe, ofCn]) => text.replace(`\`${ofBe}\``, `\`${ofCn}\``), hint);
+  Object.entries(KEYS_OF_COMPUTE_NODE).reduce(
+    (text, [beKey, cnKey]) => text.replace(`\`${beKey}\``, `\`${cnKey}\``),
+    hint,
+  );
 
 function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlFinding[] {
   if (value.kind !== 'scalar' || typeof value.value !== 'string') return [];
+
   const refuse = (code: ClusterYamlFinding['code'], message: string, hint: string): ClusterYamlFinding[] => [
     { code, at: value.at, message, hint },
   ];
+
   const [variable] = /\$\{(?!STARROCKS_HOME\})[^}]*\}/.exec(value.value) ?? [];
   if (variable !== undefined)
     return refuse(
@@ -220,6 +230,7 @@ function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlF
       `StarRocks would look for \`${variable}\` among its environment variables, and not start without it.`,
       `Keep the whole value in a variable of the run: \`${kindOf(file)}_secrets: { ${name}: ${name.toUpperCase()} }\`.`,
     );
+
   if (value.value === '') return refuse('E_TYPE', `\`${name}\` is empty.`, 'Write a value, or delete the line.');
   if (isPlainConfValue(value.value)) return [];
   return refuse(
@@ -257,8 +268,9 @@ function keyOfFolder(name: string, file: ConfFile): string | undefined {
  * Refuses a path inside the container as the value of a key that the compiler sets itself. The hint also says what to
  * do if the path is on the machine, because StarRocks without containers often keeps real data in /opt/starrocks.
  */
-function refuseContainerPath(name: string, place: string, file: ConfFile): MessageAndHint | undefined {
-  if (!COMPILER_OWNED_KEYS.has(name) || !inContainer.test(place)) return undefined;
+function refuseContainerPath(name: string, path: string, file: ConfFile): MessageAndHint | undefined {
+  if (!COMPILER_OWNED_KEYS.has(name) || !CONTAINER_PATH.test(path)) return undefined;
+
   const key = keyOfFolder(name, file);
   const onMachine = ` But if StarRocks runs without a container so far, write the folder on the machine as \`${key}\`.`;
   return {
@@ -270,9 +282,10 @@ function refuseContainerPath(name: string, place: string, file: ConfFile): Messa
 /** Refuses a key that would lock the deploy out, unless it is switched off, which is its default. */
 function refuseLockOut(name: string, written: string, lines: ConfLines): MessageAndHint | undefined {
   if (written === '0' || parseBooleanWord(written) === false) return undefined;
+
   // Allow forced TLS if there is a keystore: the deploy and the scripts in the containers then connect with TLS.
   const speaksTls = name === 'ssl_force_secure_transport' && lines.some(line => line.name === 'ssl_keystore_location');
-  return speaksTls ? undefined : locksOut.get(name);
+  return speaksTls ? undefined : LOCK_OUT_KEYS.get(name);
 }
 
 /** Switches from StarRocks' recipes for emergencies: the value that must not stay, and its effect. */
@@ -283,47 +296,56 @@ const EMERGENCY_SETTINGS: ReadonlyMap<string, readonly [value: boolean, effect: 
 
 function warnOfEmergencySetting(name: string, written: string, at: Span): ClusterYamlFinding[] {
   const [value, effect] = EMERGENCY_SETTINGS.get(name) ?? [];
-  if (value === undefined || (written !== String(Number(value)) && parseBooleanWord(written) !== value)) return [];
+  if (value === undefined) return [];
+
+  const hasEmergencyValue = written === String(Number(value)) || parseBooleanWord(written) === value;
+  if (!hasEmergencyValue) return [];
+
   const hint =
     'Delete the line. The manual’s page "Disaster recovery" has the steps for a lost password and for lost FEs.';
   return [{ code: 'W_CONF_EMERGENCY', at, message: `\`${name}: ${value}\` ${effect}.`, hint }];
 }
 
 function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): ClusterYamlFinding[] {
-  const key = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
-  if (key === undefined || !isAtLeast(release, `${key.ignoredSinceRelease}.0`)) return [];
+  const retired = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
+  if (retired === undefined || !isAtLeast(release, `${retired.ignoredSinceRelease}.0`)) return [];
+
   return [
     {
       code: 'W_CONF_KEY',
       at,
-      message: `StarRocks ignores \`${name}\` since ${key.ignoredSinceRelease}.`,
-      hint: key.replacementKey === null ? 'Delete the line.' : `Write \`${key.replacementKey}\` instead.`,
+      message: `StarRocks ignores \`${name}\` since ${retired.ignoredSinceRelease}.`,
+      hint: retired.replacementKey === null ? 'Delete the line.' : `Write \`${retired.replacementKey}\` instead.`,
     },
   ];
 }
 
 export const isPlainConfValue = (value: string): boolean =>
-  confValue.test(value) && value === value.trim() && !/^[#!]/.test(value);
+  CONF_VALUE.test(value) && value === value.trim() && !/^[#!]/.test(value);
 
+/** Returns why a user may not write this key in `file`, which is `fe_conf` or `be_conf`; undefined if they may. */
 export function whyConfKeyIsForbidden(name: string, file: string): MessageAndHint | undefined {
   const hint = isJavaLine(name)
     ? `Write the heap of an FE as \`resources.fe_heap\`, and other options as \`${kindOf(file)}_java_options\`.`
     : COMPILER_OWNED_KEYS.get(name);
   if (hint !== undefined)
     return { message: `\`${name}\` is written by the compiler and cannot be set in \`${file}\`.`, hint };
-  if (recovery.includes(name)) {
+
+  if (RECOVERY_KEYS.includes(name)) {
     return {
       message: `\`${name}\` is for recovery by hand and must not stay in a conf file.`,
       hint: `Delete the line. If most followers are lost, run ${quoteCommand('recover')}.`,
     };
   }
-  if (confKey.test(name)) return undefined;
+  if (CONF_KEY.test(name)) return undefined;
 
-  const near = nearestMatch(name.toLowerCase(), [...COMPILER_OWNED_KEYS.keys()]);
+  const nearest = nearestMatch(name.toLowerCase(), [...COMPILER_OWNED_KEYS.keys()]);
   return {
     message: `\`${name}\` is not a key of a conf file: StarRocks runs upper-case lines as shell commands.`,
     hint:
-      near === undefined ? insteadOf(name, file) : `Did you mean \`${near}\`? ${COMPILER_OWNED_KEYS.get(near) ?? ''}`,
+      nearest === undefined
+        ? hintForInvalidKey(name, file)
+        : `Did you mean \`${nearest}\`? ${COMPILER_OWNED_KEYS.get(nearest) ?? ''}`,
   };
 }
 
@@ -331,7 +353,7 @@ export function whyConfKeyIsForbidden(name: string, file: string): MessageAndHin
  * Returns the hint for a key that is not a valid conf key. StarRocks' start scripts export the upper-case lines of a
  * conf file, so people set environment variables there.
  */
-function insteadOf(name: string, file: string): string {
+function hintForInvalidKey(name: string, file: string): string {
   if (!/^[A-Z][A-Z0-9_]*$/.test(name)) return 'A key holds lower-case letters, digits and `_`.';
   if (name === 'JAVA_HOME') return 'Delete the line: the image has its own Java.';
   if (isReservedEnvName(name)) return 'Delete the line: the container has its own value.';

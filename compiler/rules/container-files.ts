@@ -26,6 +26,7 @@ export const containerFiles = (entries: ConfLines, kind: Kind): ContainerFile[] 
     const written = textValue(value)?.value ?? '';
     const target = targetOf(name, kind);
     if (isPath(written)) return [{ target, source: written, text: null }];
+
     const path = name.startsWith('/') ? `container${name}` : `conf/${name}`;
     return [{ target, source: `./files/${kind}/${path}`, text: written }];
   });
@@ -48,7 +49,7 @@ function warnOfUnloadedJars(host: UnvalidatedHost, kind: 'fe' | 'be'): ClusterYa
   const settings = [host[`${kind}_java_options`], ...lines.map(({ value }) => textValue(value))];
 
   return files.flatMap(({ name, key }): ClusterYamlFinding[] => {
-    const isRefused = (reasonAgainst(name, kind) ?? misspeltFileName(name, kind, files)) !== undefined;
+    const isRefused = (whyNameIsRefused(name, kind) ?? misspeltFileName(name, kind, files)) !== undefined;
     if (name.startsWith('/') || !name.endsWith('.jar') || isRefused) return [];
     if (settings.some(setting => setting?.value.includes(`/conf/${name}`))) return [];
 
@@ -69,31 +70,33 @@ function warnOfUnloadedJars(host: UnvalidatedHost, kind: 'fe' | 'be'): ClusterYa
  * the container.
  */
 export const isAllowedFileMount = (kind: Kind, target: string, source: string): boolean =>
-  reasonAgainst(target, kind) === undefined && isPath(source) && wrongContent(source, target) === undefined;
+  whyNameIsRefused(target, kind) === undefined && isPath(source) && whyContentIsRefused(source, target) === undefined;
 
 /** Refuses names and values that cannot become a file of the container, and warns of secrets. */
 export const checkFileEntries = (entries: ConfLines, kind: Kind): ClusterYamlFinding[] =>
   entries.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
-    const refused = reasonAgainst(name, kind) ?? misspeltFileName(name, kind, entries);
-    if (refused !== undefined) return [{ code: 'E_FILE_PLACE', at: key, ...refused }];
+    const nameProblem = whyNameIsRefused(name, kind) ?? misspeltFileName(name, kind, entries);
+    if (nameProblem !== undefined) return [{ code: 'E_FILE_PLACE', at: key, ...nameProblem }];
+
     const written = textValue(value);
-    const wrong = written === undefined ? undefined : wrongContent(written.value, name);
-    if (wrong !== undefined) return [{ code: 'E_FILE_CONTENT', at: value.at, ...wrong }];
-    return written !== undefined && kind !== 'alertmanager' && fileTextHasSecret(written.value)
-      ? [plaintextSecretFinding(name, key)]
-      : [];
+    const contentProblem = written === undefined ? undefined : whyContentIsRefused(written.value, name);
+    if (contentProblem !== undefined) return [{ code: 'E_FILE_CONTENT', at: value.at, ...contentProblem }];
+
+    const hasSecret = written !== undefined && kind !== 'alertmanager' && fileTextHasSecret(written.value);
+    return hasSecret ? [plaintextSecretFinding(name, key)] : [];
   });
 
-/** The files that each program looks for by itself in the folder of its configuration. */
 const HADOOP_FILES = ['core-site.xml', 'hdfs-site.xml', 'hive-site.xml', 'yarn-site.xml'];
-const LOOKED_FOR: Readonly<Record<Kind, readonly string[]>> = {
+
+/** The files that each program looks for by itself in the folder of its configuration. */
+const FILES_READ_BY_DEFAULT: Readonly<Record<Kind, readonly string[]>> = {
   fe: HADOOP_FILES,
   be: HADOOP_FILES,
   alertmanager: ['alertmanager.yml'],
 };
 
 /** Normalizes a file name for comparison: case, `_`, `-`, and `.yaml` for `.yml`. */
-const stem = (name: string): string =>
+const comparableName = (name: string): string =>
   name
     .toLowerCase()
     .replace(/\.yaml$/, '.yml')
@@ -101,42 +104,48 @@ const stem = (name: string): string =>
 
 /** Refuses a near miss of a file name that the program reads, unless the right name is there too. */
 function misspeltFileName(name: string, kind: Kind, entries: ConfLines): MessageAndHint | undefined {
-  const [, below] = /^(?:(?:opt\/starrocks\/)?[fb]e\/)?conf\/(.+)$/.exec(name) ?? [];
-  if (below !== undefined)
+  const [, relativeName] = /^(?:(?:opt\/starrocks\/)?[fb]e\/)?conf\/(.+)$/.exec(name) ?? [];
+  if (relativeName !== undefined)
     return {
       message: `Names count from the folder of ${kind}.conf, so this file would be ${targetOf(name, kind)}.`,
-      hint: `Write \`${below}\`.`,
+      hint: `Write \`${relativeName}\`.`,
     };
-  const known = LOOKED_FOR[kind];
-  const like = nearestMatch(stem(name), known.map(stem), 1);
-  const meant = known.find(one => stem(one) === like);
-  if (meant === undefined || entries.some(entry => entry.name === meant)) return undefined;
-  return { message: `Only \`${meant}\` is read, and not \`${name}\`.`, hint: `Write \`${meant}\`.` };
+
+  const knownNames = FILES_READ_BY_DEFAULT[kind];
+  const nearest = nearestMatch(comparableName(name), knownNames.map(comparableName), 1);
+  const intended = knownNames.find(knownName => comparableName(knownName) === nearest);
+  if (intended === undefined || entries.some(entry => entry.name === intended)) return undefined;
+
+  return { message: `Only \`${intended}\` is read, and not \`${name}\`.`, hint: `Write \`${intended}\`.` };
 }
 
 /** Matches the paths in a container that a user's file must not be mounted over. */
 const RESERVED_PATHS =
   /^\/(proc|sys|dev|opt\/starrocks(\/(run|(fe|be)(\/(bin|lib|conf|meta|log|plugins|storage(-\d+)?|spill))?))?)?(\/|$)/;
 
-function reasonAgainst(name: string, kind: Kind): MessageAndHint | undefined {
+function whyNameIsRefused(name: string, kind: Kind): MessageAndHint | undefined {
   if (kind === 'alertmanager') {
     if (/^\w[\w.-]*$/.test(name)) return undefined;
     return { message: `\`${name}\` is not the name of a file.`, hint: 'Write for example `slack-url`.' };
   }
+
   if (!/^\/?\w[\w.-]*(\/\w[\w.-]*)*$/.test(name))
     return {
       message: `\`${name}\` is neither the name of a file beside ${kind}.conf nor a path in the container.`,
       hint: 'Write for example `hdfs-site.xml` or `/etc/krb5.conf`.',
     };
+
   const target = targetOf(name, kind);
   if (target === `${containerConfFolder(kind)}/${kind}.conf`)
     return { message: `\`${kind}.conf\` is written by the compiler.`, hint: `Write its lines under \`${kind}_conf\`.` };
   if (target === '/etc/hosts')
     return { message: 'Docker writes `/etc/hosts` of a container.', hint: 'Write the names under `extra_hosts`.' };
-  const beside = target.startsWith(`${containerConfFolder(kind)}/`);
+
+  const isInConfFolder = target.startsWith(`${containerConfFolder(kind)}/`);
   const isJar =
     target.startsWith(`${starRocksHome(kind)}/lib/`) && target.endsWith('.jar') && !target.includes('/lib/udf/');
-  if (beside || isJar || !RESERVED_PATHS.test(target)) return undefined;
+  if (isInConfFolder || isJar || !RESERVED_PATHS.test(target)) return undefined;
+
   return {
     message: `\`${name}\` would cover what StarRocks or the compiler has there.`,
     hint: hintForReservedPath(target, kind),
@@ -151,21 +160,27 @@ function hintForReservedPath(target: string, kind: Kind): string {
   return 'Choose a path outside /opt/starrocks, /proc, /sys and /dev.';
 }
 
-function wrongContent(written: string, name: string): MessageAndHint | undefined {
-  const way = `Write the text of the file below \`${name}: |\`, or the absolute path of a file that is on the machines.`;
-  if (written.trim() === '') return { message: `\`${name}\` is empty.`, hint: way };
+function whyContentIsRefused(written: string, name: string): MessageAndHint | undefined {
+  const hint = `Write the text of the file below \`${name}: |\`, or the absolute path of a file that is on the machines.`;
+  if (written.trim() === '') return { message: `\`${name}\` is empty.`, hint };
+
   if (isPath(written)) {
-    if (/^\/[A-Za-z0-9_.@+/-]+$/.test(written) && !/\/\.{1,2}(\/|$)|\/\/|\/$/.test(written)) return undefined;
+    const isPlainPath = /^\/[A-Za-z0-9_.@+/-]+$/.test(written) && !/\/\.{1,2}(\/|$)|\/\/|\/$/.test(written);
+    if (isPlainPath) return undefined;
+
     return {
       message: `\`${written}\` is not the plain form of a path.`,
       hint: 'Write it of letters, digits and `_ . @ + - /`, without `.`, `..`, doubled or trailing `/`.',
     };
   }
+
   if (/^\w+:\/\/\S+$/.test(written)) {
-    const [, local] = /^file:\/\/(\/.+)$/.exec(written) ?? [];
-    return { message: `\`${written}\` is a URL.`, hint: local === undefined ? way : `Write \`${local}\`.` };
+    const [, localPath] = /^file:\/\/(\/.+)$/.exec(written) ?? [];
+    return { message: `\`${written}\` is a URL.`, hint: localPath === undefined ? hint : `Write \`${localPath}\`.` };
   }
-  if (/^(~|\.{1,2})?[\w.-]*(\/[\w.-]+)*\.\w+$|^\w+:\\\S+$/.test(written))
-    return { message: `\`${written}\` is the path of a file that the compiler does not read.`, hint: way };
+
+  const isRelativeOrWindowsPath = /^(~|\.{1,2})?[\w.-]*(\/[\w.-]+)*\.\w+$|^\w+:\\\S+$/.test(written);
+  if (isRelativeOrWindowsPath)
+    return { message: `\`${written}\` is the path of a file that the compiler does not read.`, hint };
   return undefined;
 }

@@ -26,9 +26,11 @@ const NUMA_NODES = { name: 'NUMA node', count: 1024 };
 
 function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: typeof CPUS): ClusterYamlFinding[] {
   if (set === undefined || !new RegExp(schemaDefinitions.cpuset.pattern).test(set.value)) return [];
+
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
     { code: 'E_RANGE', at: set.at, message, hint },
   ];
+
   for (const range of set.value.split(',')) {
     const [from = 0, to = from] = range.split('-').map(Number);
     if (Math.max(from, to) >= count)
@@ -38,6 +40,7 @@ function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: ty
       );
     if (from > to) return refuse(`The range ${range} ends before it begins.`, `Write ${to}-${from} in its place.`);
   }
+
   return [];
 }
 
@@ -49,6 +52,7 @@ const OWNER_BY_NAME = /^(?=(.*:)?[a-z_])\w[\w.-]*(:\w[\w.-]*)?$/i;
 
 function checkOwner(owner: Located<string> | undefined): ClusterYamlFinding[] {
   if (owner === undefined) return [];
+
   const [user = '', group] = owner.value.split(':');
   if (/^(root|0)(:(root|0))?$/.test(owner.value)) {
     const hint = 'Delete `run_as`, and write it only at the machines that need another user.';
@@ -56,13 +60,17 @@ function checkOwner(owner: Located<string> | undefined): ClusterYamlFinding[] {
       { code: 'E_FORMAT', at: owner.at, message: 'StarRocks runs as root unless `run_as` names another user.', hint },
     ];
   }
+
   if (OWNER_BY_NAME.test(owner.value)) {
     const message =
       'A container does not know the users and groups of its machine: there, a name is missing or has another number.';
     const hint = `Write the numbers that \`id ${user}\` prints on the machine, such as \`1000${group === undefined ? '' : ':1000'}\`.`;
     return [{ code: 'E_FORMAT', at: owner.at, message, hint }];
   }
-  if (!owner.value.split(':').some(id => Number(id) > LARGEST_ID)) return [];
+
+  const hasIdOutOfRange = owner.value.split(':').some(id => Number(id) > LARGEST_ID);
+  if (!hasIdOutOfRange) return [];
+
   const message = `Linux has no user and no group above ${LARGEST_ID}.`;
   return [{ code: 'E_RANGE', at: owner.at, message, hint: 'Write the numbers that `id -u` and `id -g` print.' }];
 }
@@ -77,13 +85,16 @@ function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: UnvalidatedHost
   const { key, byDefault } = MIN_OPEN_FILES;
   // Skip the check if `be_secrets` sets the minimum, because its value is then known only at deploy time.
   if (be_secrets.some(({ name }) => name === key)) return [];
+
   const limit = nofile?.value ?? schemaDefinitions.ulimits.properties.nofile.default;
   return be.flatMap(({ conf }): ClusterYamlFinding[] => {
     const line = conf.find(({ name }) => name === key);
-    const least = line === undefined ? byDefault : Number(confValueText(line.value));
+    const minimum = line === undefined ? byDefault : Number(confValueText(line.value));
     const at = (nofile ?? line?.value)?.at;
-    if (at === undefined || !(limit < least)) return [];
-    const message = `A BE does not start with fewer than ${least} open files, and \`ulimits.nofile\` is ${limit}.`;
+    const isTooLow = limit < minimum;
+    if (at === undefined || !isTooLow) return [];
+
+    const message = `A BE does not start with fewer than ${minimum} open files, and \`ulimits.nofile\` is ${limit}.`;
     const hint = `Raise it. If the machine allows no more, write \`${key}: ${limit}\` under \`be_conf\`.`;
     return [{ code: 'E_RANGE', at, message, hint }];
   });
@@ -99,6 +110,7 @@ export const checkExtraHosts = (draft: UnvalidatedCluster): ClusterYamlFinding[]
       const refuse = (at: ClusterYamlFinding['at'], message: string, hint: string): ClusterYamlFinding[] => [
         { code: 'E_EXTRA_HOSTS', at, message, hint },
       ];
+
       if (isIp(name) && address !== '')
         return refuse(key, `\`${name}\` is an address, not a name.`, `Write \`${address}: ${name}\`.`);
       if (!isHostName(name))
@@ -106,7 +118,8 @@ export const checkExtraHosts = (draft: UnvalidatedCluster): ClusterYamlFinding[]
       if (name.toLowerCase() === 'localhost')
         return refuse(key, '`localhost` is the container itself, which its health check asks.', 'Delete the line.');
       if (address === '' || isIp(address)) return [];
-      const meant = correctAddressTypo(address)?.address ?? 'the address that the name stands for';
-      return refuse(value.at, `\`${address}\` is not an IP address.`, `Write ${meant}.`);
+
+      const correction = correctAddressTypo(address)?.address ?? 'the address that the name stands for';
+      return refuse(value.at, `\`${address}\` is not an IP address.`, `Write ${correction}.`);
     }),
   );

@@ -21,13 +21,13 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
  * Returns a release to suggest for an invalid version: the newest patch of the same minor version, because another
  * minor version would be an unwanted upgrade. Falls back to the recommended release.
  */
-function releaseLike(text: string): string {
+function suggestRelease(text: string): string {
   const [, major, minor] = /(\d+)\.(\d+)/.exec(text) ?? [];
   return findReleaseSeries(`${Number(major)}.${Number(minor)}`)?.newestPatch ?? RECOMMENDED_RELEASE;
 }
 
 /** Returns the version as it was written if YAML has read it as a number, as it does `4.0`. */
-function asNumber(root: YamlNode): Located<string> | undefined {
+function versionWrittenAsNumber(root: YamlNode): Located<string> | undefined {
   const node = childNode(childNode(root, 'starrocks'), 'version');
   return node?.kind === 'scalar' && typeof node.value === 'number'
     ? { value: node.sourceText, at: node.at }
@@ -35,8 +35,9 @@ function asNumber(root: YamlNode): Located<string> | undefined {
 }
 
 export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const version = starrocks.version ?? asNumber(root);
+  const version = starrocks.version ?? versionWrittenAsNumber(root);
   if (version === undefined) return [];
+
   const { value, at } = version;
   if (/latest/i.test(value)) {
     return [
@@ -44,16 +45,19 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
         code: 'E_VERSION',
         at,
         message: `\`${value}\` is a new release every month, so nodes would upgrade unplanned.`,
-        hint: `Write the exact release, for example \`${releaseLike(value)}\`.`,
+        hint: `Write the exact release, for example \`${suggestRelease(value)}\`.`,
       },
     ];
   }
+
   const match = /^v?(\d+)\.(\d+)\.(\d+)(-rc\d+)?$/.exec(value);
-  const meant = value.replace(/^v/, '').replaceAll(/(?<=^|\.)0+(?=\d)/g, '');
-  if (match === null || value !== meant) {
-    const hint = match === null ? `Write three numbers, for example \`${releaseLike(value)}\`.` : `Write \`${meant}\`.`;
+  const plainVersion = value.replace(/^v/, '').replaceAll(/(?<=^|\.)0+(?=\d)/g, '');
+  if (match === null || value !== plainVersion) {
+    const hint =
+      match === null ? `Write three numbers, for example \`${suggestRelease(value)}\`.` : `Write \`${plainVersion}\`.`;
     return [{ code: 'E_VERSION', at, message: `\`${value}\` is not a StarRocks version.`, hint }];
   }
+
   const gap = seriesAroundGap(value);
   if (gap !== null) {
     const [older, newer] = gap;
@@ -66,6 +70,7 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
       },
     ];
   }
+
   const unusable = UNUSABLE_RELEASES.get(value);
   if (unusable !== undefined) {
     return [
@@ -77,7 +82,9 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
       },
     ];
   }
+
   if (isAtLeast(value, `${OLDEST_TESTED_SERIES}.0`)) return [];
+
   return [
     {
       code: 'W_VERSION_UNTRIED',
@@ -92,7 +99,7 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
  * An image reference. Digits after a colon are a registry's port only if a `/` follows: `k:2` has the tag 2. An IPv6
  * registry is in brackets.
  */
-const reference =
+const IMAGE_REFERENCE =
   /^(?<name>(?:[A-Za-z0-9][A-Za-z0-9._-]*|\[[0-9A-Fa-f:]+\](?=(?::\d+)?\/))(?:(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)+)?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
 
 /**
@@ -104,6 +111,7 @@ export function registryLoginOf(
   { user, password }: ClusterValues['images']['login'],
 ): RegistryLogin | null {
   if (user === null || password === null) return null;
+
   return { registry: registry?.split('/')[0] ?? 'docker.io', user, password_env: password };
 }
 
@@ -114,19 +122,23 @@ export function registryLoginOf(
 function checkRegistry(registry: Located<string> | undefined): ClusterYamlFinding[] {
   if (registry === undefined || !new RegExp(topLevelSchemas.images.properties.registry.pattern).test(registry.value))
     return [];
+
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
     { code: 'E_IMAGE', at: registry.at, message, hint },
   ];
+
   const [server = ''] = registry.value.split('/');
   if (!/[.:A-Z]|^localhost$/.test(server))
     return refuse(
       `Without a dot or a port, Docker takes \`${server}\` for a name on Docker Hub, and not for a registry.`,
       `Write its whole name, or add its port: \`${server}:443\`.`,
     );
+
   const { host, port = '443' } = splitPort(server);
   if (Number(port) < 1 || Number(port) > 65_535) return refuse(`${port} is not a port.`, 'Write one from 1 to 65535.');
-  if (isMachineAddress(host) || host === 'localhost' || shortIpv6(/^\[(.*)\]$/.exec(host)?.[1] ?? '') !== undefined)
-    return [];
+
+  const isIpv6InBrackets = shortIpv6(/^\[(.*)\]$/.exec(host)?.[1] ?? '') !== undefined;
+  if (isMachineAddress(host) || host === 'localhost' || isIpv6InBrackets) return [];
   return refuse(`\`${host}\` is neither an IP address nor a host name.`, 'For example `mirror.internal:5000`.');
 }
 
@@ -134,25 +146,27 @@ function checkRegistry(registry: Located<string> | undefined): ClusterYamlFindin
 function checkLogin({ login, over_ssh }: UnvalidatedCluster['images']): ClusterYamlFinding[] {
   const at = login.user?.at;
   if (at === undefined || !over_ssh?.value) return [];
+
   const message = 'With `over_ssh`, only the machine that runs the deploy pulls images, and `login` is for the others.';
   return [{ code: 'E_IMAGE', at, message, hint: 'Delete `login`, and run `docker login` on that machine.' }];
 }
 
 /** Refuses an image without a fixed release, because it would upgrade a node at the node's next restart. */
 export function checkImages({ images, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const own = [images.fe, images.be].flatMap(image => image ?? []);
-  const tools = auxiliaryServiceKinds.flatMap(name => {
+  const nodeImages = [images.fe, images.be].flatMap(image => image ?? []);
+  const toolImages = auxiliaryServiceKinds.flatMap(name => {
     const image = images[name];
     const [example] = topLevelSchemas.images.properties[name].examples;
     return image === undefined ? [] : [{ image, release: example?.replace(/.*:/, '') ?? '' }];
   });
-  const all = [...own, ...tools.map(({ image }) => image)];
+  const allImages = [...nodeImages, ...toolImages.map(({ image }) => image)];
+
   return [
-    ...own.flatMap(image => checkImage(image, version?.value)),
-    ...checkService(images.fe, 'fe', 'be'),
-    ...checkService(images.be, 'be', 'fe'),
-    ...tools.flatMap(({ image, release }) => checkReference(image, release)),
-    ...(images.over_ssh?.value ? all.flatMap(refuseDigestOverSsh) : []),
+    ...nodeImages.flatMap(image => checkImage(image, version?.value)),
+    ...checkImageRole(images.fe, 'fe', 'be'),
+    ...checkImageRole(images.be, 'be', 'fe'),
+    ...toolImages.flatMap(({ image, release }) => checkReference(image, release)),
+    ...(images.over_ssh?.value ? allImages.flatMap(refuseDigestOverSsh) : []),
     ...checkLogin(images),
     ...checkRegistry(images.registry),
   ];
@@ -162,12 +176,17 @@ export function checkImages({ images, starrocks: { version } }: UnvalidatedClust
  * Warns if the FE's image is named like a BE image, or the reverse. StarRocks' own images have the role in their name,
  * as in `starrocks/be-ubuntu`.
  */
-function checkService(image: Located<string> | undefined, service: string, other: string): ClusterYamlFinding[] {
-  const path = reference.exec(image?.value ?? '')?.groups?.['name'] ?? '';
+function checkImageRole(
+  image: Located<string> | undefined,
+  service: string,
+  otherService: string,
+): ClusterYamlFinding[] {
+  const path = IMAGE_REFERENCE.exec(image?.value ?? '')?.groups?.['name'] ?? '';
   const name = path.slice(path.lastIndexOf('/') + 1);
-  const names = (one: string): boolean => new RegExp(`(^|[._-])${one}([._-]|$)`).test(name);
-  if (image === undefined || !names(other) || names(service)) return [];
-  const message = `\`${name}\` looks like the image of the ${other.toUpperCase()}s, but this one is for the ${service.toUpperCase()}s.`;
+  const isNamedFor = (role: string): boolean => new RegExp(`(^|[._-])${role}([._-]|$)`).test(name);
+  if (image === undefined || !isNamedFor(otherService) || isNamedFor(service)) return [];
+
+  const message = `\`${name}\` looks like the image of the ${otherService.toUpperCase()}s, but this one is for the ${service.toUpperCase()}s.`;
   const hint = 'If it holds both, leave it.';
   return [{ code: 'W_IMAGE_SERVICE', at: image.at, message, hint }];
 }
@@ -177,6 +196,7 @@ function checkService(image: Located<string> | undefined, service: string, other
  */
 function refuseDigestOverSsh({ value, at }: Located<string>): ClusterYamlFinding[] {
   if (!value.includes('@')) return [];
+
   const message = 'An image that travels over SSH loses its digest, and machines would not find it.';
   return [{ code: 'E_IMAGE', at, message, hint: 'Name it by its tag alone: the deploy compares its layers.' }];
 }
@@ -186,7 +206,7 @@ function refuseDigestOverSsh({ value, at }: Located<string>): ClusterYamlFinding
  * @param release the tag to propose where there is none
  */
 function checkReference({ value, at }: Located<string>, release: string): ClusterYamlFinding[] {
-  const parts = reference.exec(value)?.groups;
+  const parts = IMAGE_REFERENCE.exec(value)?.groups;
   if (parts === undefined) {
     return [
       {
@@ -197,8 +217,10 @@ function checkReference({ value, at }: Located<string>, release: string): Cluste
       },
     ];
   }
+
   const { name = '', tag, digest } = parts;
-  if (/^(sha256$|[0-9a-f]{12}$|[0-9a-f]{64}$)/.test(name))
+  const isImageId = /^(sha256$|[0-9a-f]{12}$|[0-9a-f]{64}$)/.test(name);
+  if (isImageId)
     return [
       {
         code: 'E_IMAGE',
@@ -236,6 +258,7 @@ const ALL_IN_ONE = /(^|\/)allin1-(ubuntu|ubi)[:@]/;
 function checkImage(image: Located<string>, version: string | undefined): ClusterYamlFinding[] {
   const malformed = checkReference(image, version ?? RECOMMENDED_RELEASE);
   if (malformed.length > 0) return malformed;
+
   const { value, at } = image;
   if (ALL_IN_ONE.test(value)) {
     return [
@@ -248,6 +271,7 @@ function checkImage(image: Located<string>, version: string | undefined): Cluste
       },
     ];
   }
+
   const release = releaseClaimedByTag(value);
   const unusable = UNUSABLE_RELEASES.get(release ?? '');
   if (unusable !== undefined && release !== version) {
@@ -260,6 +284,7 @@ function checkImage(image: Located<string>, version: string | undefined): Cluste
       },
     ];
   }
+
   if (version === undefined || release === null || release === version) return [];
   return [
     {

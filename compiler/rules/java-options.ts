@@ -31,11 +31,14 @@ export function checkJavaOptions({ hosts, starrocks: { version } }: UnvalidatedC
   // Check options that many hosts inherit from `defaults` only once. Compare the key's name as well as the position,
   // because two keys may share one value through a YAML alias.
   const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.optionsText.at.start}`);
+
   const findings = lines.flatMap(line => {
     const options = splitJavaOptions(line.optionsText.value);
-    const unread = isJvmOptionsVariable(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
-    return unread.length > 0 ? [misread(unread, line, version?.value)] : checkLine(line, options, version?.value);
+    const misread = isJvmOptionsVariable(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
+    if (misread.length > 0) return [misreadOptionsError(misread, line, version?.value)];
+    return checkLine(line, options, version?.value);
   });
+
   return [...findings, ...hosts.flatMap(host => warnOfClosedArrowMemory(host, version?.value ?? ''))];
 }
 
@@ -76,24 +79,32 @@ const linesOf = (host: UnvalidatedHost): Line[] => [
   }),
 ];
 
-// Matches a JVM option that has only safe characters. StarRocks' start scripts pass the options through `echo` and
-// `eval`, which would read other characters as shell syntax.
-const javaOption = /^-(?!-*$)[A-Za-z0-9_.:=/,@%+-]+$/;
+/**
+ * Matches a JVM option that has only safe characters. StarRocks' start scripts pass the options through `echo` and
+ * `eval`, which would read other characters as shell syntax.
+ */
+const SAFE_OPTION = /^-(?!-*$)[A-Za-z0-9_.:=/,@%+-]+$/;
 
 /**
  * Whether the start scripts or the JVM would misread the option. `-xmx8g` passes for a BE: its JVM starts only when a
  * query needs it, so a running cluster may have that typo.
  */
 const isMisread = (option: string, kind: Kind): boolean =>
-  !javaOption.test(option) || /^-X(m[sxn]|ss).*,/.test(option) || (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
+  !SAFE_OPTION.test(option) || /^-X(m[sxn]|ss).*,/.test(option) || (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
 
-function misread(unread: readonly string[], { name, kind, optionsText }: Line, release = ''): ClusterYamlFinding {
-  const [one, ...more] = unread.map(option => `\`${maskSecretOptions(option)}\``);
-  const are = more.length === 0 ? 'is not a JVM option' : `and ${more.length} more are not JVM options`;
+function misreadOptionsError(
+  misread: readonly string[],
+  { name, kind, optionsText }: Line,
+  release = '',
+): ClusterYamlFinding {
+  const [firstOption, ...otherOptions] = misread.map(option => `\`${maskSecretOptions(option)}\``);
+  const predicate =
+    otherOptions.length === 0 ? 'is not a JVM option' : `and ${otherOptions.length} more are not JVM options`;
+
   return {
     code: 'E_CHARACTER',
     at: optionsText.at,
-    message: `${one} ${are} that StarRocks' start scripts pass on unchanged.`,
+    message: `${firstOption} ${predicate} that StarRocks' start scripts pass on unchanged.`,
     hint: rewriteHint(optionsText.value, { name, kind }, release),
   };
 }
@@ -104,48 +115,51 @@ export function hintForJavaOptsLine(written: string, kind: Kind, release: string
   return rewriteHint(written, { name: `${kind}_java_options`, kind, placementHint }, release);
 }
 
-function describeDroppedOptions(lost: readonly string[], kind: Kind): string {
-  if (lost.length === 0) return '';
-  const names = lost.map(option => `\`${maskSecretOptions(option)}\``).join(', ');
-  const way = lost.every(option => /^-D[^$]*$/.test(option))
+function describeDroppedOptions(dropped: readonly string[], kind: Kind): string {
+  if (dropped.length === 0) return '';
+
+  const names = dropped.map(option => `\`${maskSecretOptions(option)}\``).join(', ');
+  const alternative = dropped.every(option => /^-D[^$]*$/.test(option))
     ? ` \`JAVA_TOOL_OPTIONS\` in \`${kind}_env\` takes more.`
     : '';
-  return ` That leaves out ${names}: an option begins with \`-\` and holds letters, digits and \`_ . : = / , @ % + -\`.${way}`;
+  return ` That leaves out ${names}: an option begins with \`-\` and holds letters, digits and \`_ . : = / , @ % + -\`.${alternative}`;
 }
 
 /** Returns a hint with the corrected JVM options for a line that was copied from a conf file, with all faults fixed. */
 function rewriteHint(written: string, key: JavaOptionsKey, release: string): string {
-  const all = usable(written, key.kind);
-  const options = all.filter(option => javaOption.test(option));
-  const lost = all.filter(option => !javaOption.test(option));
-  return correctionHint(key, options, faultsOf(key, options, release)) + describeDroppedOptions(lost, key.kind);
+  const pasted = splitPastedOptions(written, key.kind);
+  const kept = pasted.filter(option => SAFE_OPTION.test(option));
+  const dropped = pasted.filter(option => !SAFE_OPTION.test(option));
+
+  return correctionHint(key, kept, faultsOf(key, kept, release)) + describeDroppedOptions(dropped, key.kind);
 }
 
 /**
  * Splits a pasted line into JVM options, and drops those that the compiler writes itself. `$LOG_DIR` and
  * `$STARROCKS_HOME` are replaced with their paths in the container.
  */
-function usable(written: string, kind: Kind): string[] {
-  const compiled = (kind === 'fe' ? renderFeConf({}) : renderBeConf({}))
+function splitPastedOptions(written: string, kind: Kind): string[] {
+  const compilerOptions = (kind === 'fe' ? renderFeConf({}) : renderBeConf({}))
     .split(/[\s"]+/)
     .filter(word => word.startsWith('-'));
+
   return written
     .replace(/^(?:JAVA_OPTS\w*\s*=\s*)?(["']?)(.*)\1$/, '$2')
     .replaceAll(/(?<!\S)-X(m[sxn]|ss) ?(\d\w*),?/gi, '-X$1$2 ')
     .replaceAll(/(--add-\w+)\s+/g, '$1=')
     .split(/\s+/)
-    .filter(option => option !== '' && !compiled.includes(option) && !isStock(option))
-    .map(option => withFolders(option, kind));
+    .filter(option => option !== '' && !compilerOptions.includes(option) && !isStockOption(option))
+    .map(option => expandFolderVariables(option, kind));
 }
 
 /**
  * Whether the option comes from StarRocks' stock fe.conf, where it uses variables. The compiler writes its own version
  * of it.
  */
-const isStock = (option: string): boolean =>
+const isStockOption = (option: string): boolean =>
   /^-(Xlog:gc|Xloggc:|XX:ErrorFile=).*\$|^-Djava\.security\.policy=\$.*\/udf_security\.policy$/.test(option);
 
-const withFolders = (option: string, kind: Kind): string =>
+const expandFolderVariables = (option: string, kind: Kind): string =>
   option
     .replaceAll(/\$(\{LOG_DIR\}|LOG_DIR\b)/g, `${starRocksHome(kind)}/log`)
     .replaceAll(/\$(\{STARROCKS_HOME\}|STARROCKS_HOME\b)/g, starRocksHome(kind));
@@ -183,35 +197,43 @@ interface Faults {
 
 function faultsOf({ name, kind }: JavaOptionsKey, options: readonly string[], release: string): Faults {
   const conflictingOptions = kind === 'fe' ? options.filter(option => refuseForFe(option, name) !== undefined) : [];
-  const all = isRelease(release) ? jvmOptionProblems(options, javaVersionOf(release)) : [];
-  return { conflictingOptions, invalidOptions: all.filter(({ option }) => !conflictingOptions.includes(option)) };
+  const problems = isRelease(release) ? jvmOptionProblems(options, javaVersionOf(release)) : [];
+  return { conflictingOptions, invalidOptions: problems.filter(({ option }) => !conflictingOptions.includes(option)) };
 }
 
 function checkLine(line: Line, options: readonly string[], release = ''): ClusterYamlFinding[] {
   const { at } = line.optionsText;
-  const { conflictingOptions, invalidOptions: all } = faultsOf(line, options, release);
+  const { conflictingOptions, invalidOptions } = faultsOf(line, options, release);
   const reasons = conflictingOptions.flatMap(option => refuseForFe(option, line.name) ?? []);
   const java = javaVersionOf(release);
+
   // The JVM in a BE ignores unknown options (jni_helper.c of libhdfs), but any other fault keeps it from starting.
-  const fatal = all.filter(({ kind }) => kind === 'refused' || (kind === 'unknown' && line.kind === 'fe'));
-  const doubtful = all.filter(objection => !fatal.includes(objection));
-  const running = `Java ${java}, which runs StarRocks ${seriesOf(release)}`;
-  const hint = (invalidOptions: readonly JvmOptionProblem[]): string =>
-    correctionHint(line, options, { conflictingOptions, invalidOptions });
+  const fatal = invalidOptions.filter(({ kind }) => kind === 'refused' || (kind === 'unknown' && line.kind === 'fe'));
+  const doubtful = invalidOptions.filter(problem => !fatal.includes(problem));
+
+  const runtime = `Java ${java}, which runs StarRocks ${seriesOf(release)}`;
+  const reasonMessages = reasons.map(reason => reason.message);
+  const hintFor = (problems: readonly JvmOptionProblem[]): string =>
+    correctionHint(line, options, { conflictingOptions, invalidOptions: problems });
+
   if (fatal.length > 0) {
-    const message = `${running}, does not start with ${listed(fatal)}.`;
-    return [{ code: 'E_VALUE', at, message: [...reasons.map(one => one.message), message].join(' '), hint: hint(all) }];
+    const message = [...reasonMessages, `${runtime}, does not start with ${listOptions(fatal)}.`].join(' ');
+    return [{ code: 'E_VALUE', at, message, hint: hintFor(invalidOptions) }];
   }
+
   // Combine several reasons into one error, because only one error per position is shown.
   if (reasons.length > 1 && reasons.some(({ code }) => code === 'E_VALUE'))
-    return [{ code: 'E_VALUE', at, message: reasons.map(one => one.message).join(' '), hint: hint(all) }];
+    return [{ code: 'E_VALUE', at, message: reasonMessages.join(' '), hint: hintFor(invalidOptions) }];
   if (reasons.length > 0) return reasons.map(reason => ({ at, ...reason }));
   if (doubtful.length === 0) return [];
+
   const effect = line.kind === 'be' ? 'ignores' : 'may not start with';
-  return [{ code: 'W_JAVA_OPTION', at, message: `${running}, ${effect} ${listed(doubtful)}.`, hint: hint(doubtful) }];
+  const message = `${runtime}, ${effect} ${listOptions(doubtful)}.`;
+  return [{ code: 'W_JAVA_OPTION', at, message, hint: hintFor(doubtful) }];
 }
 
-const listed = (wrong: readonly JvmOptionProblem[]): string => joinWithAnd(wrong.map(({ option }) => `\`${option}\``));
+const listOptions = (problems: readonly JvmOptionProblem[]): string =>
+  joinWithAnd(problems.map(({ option }) => `\`${option}\``));
 
 /** Returns a hint with the whole corrected line of JVM options, so that the user need not fix them one by one. */
 function correctionHint(
@@ -219,18 +241,26 @@ function correctionHint(
   options: readonly string[],
   { conflictingOptions, invalidOptions }: Faults,
 ): string {
-  const byOption = new Map(invalidOptions.map(objection => [objection.option, objection.replacements]));
-  const right = options
+  const replacements = new Map(invalidOptions.map(problem => [problem.option, problem.replacements]));
+  const corrected = options
     .filter(option => !conflictingOptions.includes(option))
-    .flatMap(option => byOption.get(option) ?? [option]);
-  const line = maskSecretOptions([...new Set(right)].join(' '));
-  const largest = conflictingOptions.findLast(option => /^-X(mx|X:Max)/.test(option))?.replace(/^-Xmx|^.*=/, '');
-  const size =
-    largest === undefined ? undefined : parseAsSchemaValue(largest, schemaDefinitions.resources.properties.fe_heap);
-  const amount = size === undefined ? '' : `, ${size},`;
-  const heap = largest === undefined ? '' : ` Write the heap${amount} as \`resources.fe_heap\`.`;
+    .flatMap(option => replacements.get(option) ?? [option]);
+  const line = maskSecretOptions([...new Set(corrected)].join(' '));
   const value = line.includes(',') ? `"${line}"` : line;
-  const way = line === '' ? 'Delete the line.' : `Write \`${name}: ${value}\`${placementHint}.`;
-  const strange = kind === 'fe' && invalidOptions.some(one => one.kind === 'strange' && one.replacements.length === 0);
-  return `${way}${heap}${strange ? ' If it is an option of your own image, leave it.' : ''}`;
+  const lineHint = line === '' ? 'Delete the line.' : `Write \`${name}: ${value}\`${placementHint}.`;
+
+  const mayBeOfOwnImage =
+    kind === 'fe' && invalidOptions.some(problem => problem.kind === 'strange' && problem.replacements.length === 0);
+  const imageHint = mayBeOfOwnImage ? ' If it is an option of your own image, leave it.' : '';
+  return `${lineHint}${heapHint(conflictingOptions)}${imageHint}`;
+}
+
+/** Returns a sentence that says where the heap size among these options belongs, or '' if they have none. */
+function heapHint(options: readonly string[]): string {
+  const maxHeap = options.findLast(option => /^-X(mx|X:Max)/.test(option))?.replace(/^-Xmx|^.*=/, '');
+  if (maxHeap === undefined) return '';
+
+  const size = parseAsSchemaValue(maxHeap, schemaDefinitions.resources.properties.fe_heap);
+  const amount = size === undefined ? '' : `, ${size},`;
+  return ` Write the heap${amount} as \`resources.fe_heap\`.`;
 }

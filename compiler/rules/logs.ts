@@ -17,13 +17,14 @@ const checkLevelLines = (lines: ConfLines, node: 'FE' | 'BE', levels: readonly s
   lines.flatMap((line): ClusterYamlFinding[] => {
     const written = confValueText(line.value);
     if (line.name !== 'sys_log_level' || levels.includes(written.toUpperCase())) return [];
-    const meant = levels.find(level => level.startsWith('WARN') && /^warn(ing)?$/i.test(written));
+
+    const intended = levels.find(level => level.startsWith('WARN') && /^warn(ing)?$/i.test(written));
     return [
       {
         code: 'E_FORMAT',
         at: line.value.at,
         message: `\`${written}\` is not a log level of ${node === 'FE' ? 'an FE' : 'a BE'}, which would not start.`,
-        hint: meant === undefined ? `Write \`${levels.join('`, `')}\`.` : `Write \`${meant}\`.`,
+        hint: intended === undefined ? `Write \`${levels.join('`, `')}\`.` : `Write \`${intended}\`.`,
       },
     ];
   });
@@ -53,7 +54,7 @@ const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: LogSettingForm
 ];
 
 /** The valid values of a BE's `sys_log_roll_mode`. A BE exits at startup with any other (logconfig.cpp). */
-const rollMode: LogSettingForm = {
+const BE_ROLL_MODE_FORM: LogSettingForm = {
   pattern: /^(TIME-DAY|TIME-HOUR|SIZE-MB-[1-9]\d{0,8})$/,
   validValuesText: '`TIME-DAY`, `TIME-HOUR` or `SIZE-MB-` with a number',
   example: 'SIZE-MB-512',
@@ -66,22 +67,24 @@ export const checkLogRetention = (draft: UnvalidatedCluster): ClusterYamlFinding
 const checkFeRetention = (lines: ConfLines): ClusterYamlFinding[] =>
   lines.flatMap(line => {
     if (line.name === 'sys_log_roll_mode')
-      return [withoutEffect(line, 'an FE does not read it', 'Write `log_roll_size_mb` or `sys_log_roll_interval`.')];
+      return [noEffectWarning(line, 'an FE does not read it', 'Write `log_roll_size_mb` or `sys_log_roll_interval`.')];
+
     const [, form] = FE_RETENTION_FORMS.find(([keys]) => keys.test(line.name)) ?? [];
-    return form === undefined ? [] : misformed(line, form);
+    return form === undefined ? [] : checkForm(line, form);
   });
 
 const checkBeRetention = (lines: ConfLines): ClusterYamlFinding[] =>
   lines.flatMap(line => {
-    if (line.name === 'sys_log_roll_mode') return misformed(line, rollMode);
+    if (line.name === 'sys_log_roll_mode') return checkForm(line, BE_ROLL_MODE_FORM);
     return /^sys_log_(roll_interval|delete_age)$/.test(line.name)
-      ? [withoutEffect(line, 'a BE does not read it', 'Write `sys_log_roll_mode` or `sys_log_roll_num`.')]
+      ? [noEffectWarning(line, 'a BE does not read it', 'Write `sys_log_roll_mode` or `sys_log_roll_num`.')]
       : [];
   });
 
-function misformed(line: ConfLine, { pattern, validValuesText, example }: LogSettingForm): ClusterYamlFinding[] {
+function checkForm(line: ConfLine, { pattern, validValuesText, example }: LogSettingForm): ClusterYamlFinding[] {
   const text = confValueText(line.value);
   if (pattern.test(text)) return [];
+
   return [
     {
       code: 'E_FORMAT',
@@ -92,7 +95,7 @@ function misformed(line: ConfLine, { pattern, validValuesText, example }: LogSet
   ];
 }
 
-const withoutEffect = ({ name, key }: ConfLine, why: string, hint: string): ClusterYamlFinding => ({
+const noEffectWarning = ({ name, key }: ConfLine, why: string, hint: string): ClusterYamlFinding => ({
   code: 'W_CONF_KEY',
   at: key,
   message: `\`${name}\` has no effect: ${why}.`,

@@ -29,7 +29,7 @@ export const BE_MEMORY_PERCENT_WITH_FE = 70;
  * The most memory, in percent, that BEs should use on a machine that also has an FE. With more, the machine can run out
  * of memory, and the kernel kills a node.
  */
-const mostPercentBesideFe = 80;
+const MAX_BE_PERCENT_BESIDE_FE = 80;
 /** The share of `resources.memory` for heap and BE limits; the rest is for memory that neither of them counts. */
 const USABLE_SHARE = 0.9;
 
@@ -40,15 +40,13 @@ export function planMemory(host: UnvalidatedHost): MemoryPlan {
 
 export function checkMemory(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   return checkEachHost(draft, host => {
+    const belowMinimum = checkMinimums(host);
+    if (belowMinimum.length > 0) return belowMinimum;
+
     const total = parseSizeWithSourceSpan(host.resources.memory);
-    const tiny = checkMinimums(host);
-    if (tiny.length > 0) return tiny;
-    return [
-      ...(total === undefined
-        ? [...checkWithoutTotal(host), ...checkNumaPercentage(host)]
-        : checkWithTotal(host, total)),
-      ...checkInitialHeap(host),
-    ];
+    const limitFindings =
+      total === undefined ? [...checkWithoutTotal(host), ...checkNumaPercentage(host)] : checkWithTotal(host, total);
+    return [...limitFindings, ...checkInitialHeap(host)];
   });
 }
 
@@ -56,10 +54,11 @@ export function checkMemory(draft: UnvalidatedCluster): ClusterYamlFinding[] {
 const MIN_BYTES = { machine: gibibyte, node: 128 * mebibyte };
 
 function checkMinimums({ fe, be, resources }: UnvalidatedHost): ClusterYamlFinding[] {
-  const check = (key: string, written: Located<string> | undefined, least: number): ClusterYamlFinding[] => {
+  const check = (key: string, written: Located<string> | undefined, minimum: number): ClusterYamlFinding[] => {
     const size = parseSizeWithSourceSpan(written);
-    if (size === undefined || size.value >= least) return [];
-    const message = `\`${key}\` is ${amount(size.value)}, and no node works with less than ${amount(least)}.`;
+    if (size === undefined || size.value >= minimum) return [];
+
+    const message = `\`${key}\` is ${describeBytes(size.value)}, and no node works with less than ${describeBytes(minimum)}.`;
     return [
       {
         code: 'E_MEMORY',
@@ -69,6 +68,7 @@ function checkMinimums({ fe, be, resources }: UnvalidatedHost): ClusterYamlFindi
       },
     ];
   };
+
   return [
     ...(fe === null && be.length === 0 ? [] : check('resources.memory', resources.memory, MIN_BYTES.machine)),
     ...(fe === null ? [] : check('resources.fe_heap', resources.fe_heap, MIN_BYTES.node)),
@@ -83,7 +83,9 @@ function checkMinimums({ fe, be, resources }: UnvalidatedHost): ClusterYamlFindi
 const checkNumaPercentage = (host: UnvalidatedHost): ClusterYamlFinding[] =>
   host.be.flatMap(({ mem_limit, memory_nodes }) => {
     const nodes = memory_nodes ?? host.resources.memory_nodes;
-    if (nodes === undefined || (mem_limit !== undefined && parsePercentage(mem_limit.value) === undefined)) return [];
+    const isShare = mem_limit === undefined || parsePercentage(mem_limit.value) !== undefined;
+    if (nodes === undefined || !isShare) return [];
+
     const message = `${hostMessagePrefix(host)}\`mem_limit\` is a share of all memory, and the BE may use only that of NUMA node ${nodes.value}.`;
     const hint = 'Write it as an amount that fits there, for example `mem_limit: 200G`.';
     return [{ code: 'E_MEMORY', at: (mem_limit ?? nodes).at, message, hint }];
@@ -91,21 +93,23 @@ const checkNumaPercentage = (host: UnvalidatedHost): ClusterYamlFinding[] =>
 
 /** Refuses an initial heap (`-Xms`) above the FE's maximum heap, because the JVM would not start. */
 function checkInitialHeap(host: UnvalidatedHost): ClusterYamlFinding[] {
-  const written = host.fe_java_options;
-  const [, number, unit = ''] =
-    /^-Xms(\d+)([KMGT]?)$/i.exec(splitJavaOptions(written?.value).findLast(isInitialHeapOption) ?? '') ?? [];
-  const first = Number(number) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(unit.toUpperCase());
-  const heap = planMemory(host).heap_mib * mebibyte;
-  if (host.fe === null || written === undefined || !(first > heap)) return [];
-  const message = `${hostMessagePrefix(host)}the FE would not start: \`-Xms\` (${amount(first)}) is more than its heap (${amount(heap)}).`;
-  const size = first % gibibyte === 0 ? renderSize(first) : `${Math.ceil(first / mebibyte)}M`;
+  const options = host.fe_java_options;
+  const option = splitJavaOptions(options?.value).findLast(isInitialHeapOption) ?? '';
+  const [, number, unit = ''] = /^-Xms(\d+)([KMGT]?)$/i.exec(option) ?? [];
+  const initialHeap = Number(number) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(unit.toUpperCase());
+  const maxHeap = planMemory(host).heap_mib * mebibyte;
+  const isTooLarge = initialHeap > maxHeap;
+  if (host.fe === null || options === undefined || !isTooLarge) return [];
+
+  const message = `${hostMessagePrefix(host)}the FE would not start: \`-Xms\` (${describeBytes(initialHeap)}) is more than its heap (${describeBytes(maxHeap)}).`;
+  const size = initialHeap % gibibyte === 0 ? renderSize(initialHeap) : `${Math.ceil(initialHeap / mebibyte)}M`;
   const hint = `Write \`resources.fe_heap: ${size}\`, or a smaller \`-Xms\`.`;
-  return [{ code: 'E_MEMORY', at: written.at, message, hint }];
+  return [{ code: 'E_MEMORY', at: options.at, message, hint }];
 }
 
 const isInitialHeapOption = (option: string): boolean => option.startsWith('-Xms');
 
-const percentOfEach = ({ fe, be }: UnvalidatedHost): number =>
+const defaultPercentPerBe = ({ fe, be }: UnvalidatedHost): number =>
   Math.floor((fe === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE) / Math.max(be.length, 1));
 
 function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
@@ -113,7 +117,8 @@ function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
   const heap =
     parseSizeWithSourceSpan(resources.fe_heap)?.value ??
     (be.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE);
-  const percent = Math.max(percentOfEach(host), 1);
+  const percent = Math.max(defaultPercentPerBe(host), 1);
+
   return {
     heap_mib: Math.floor(heap / mebibyte),
     fe_container_bytes: 0,
@@ -122,16 +127,17 @@ function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
 }
 
 function planWithTotal(host: UnvalidatedHost, total: number): MemoryPlan {
-  const { feHeapBytes, beLimitBytes } = amounts(host, total);
-  const ofBes = beLimitBytes.reduce((sum, limit) => sum + limit, 0);
+  const { feHeapBytes, beLimitBytes } = divideMemory(host, total);
+  const allBeBytes = beLimitBytes.reduce((sum, limit) => sum + limit, 0);
+
   return {
     heap_mib: Math.floor(feHeapBytes / mebibyte),
     // Limit each container to the total minus the other services' shares, not to its own share: a JVM needs more than
     // its heap, and a BE more than its `mem_limit`.
-    fe_container_bytes: host.fe === null ? 0 : total - ofBes,
+    fe_container_bytes: host.fe === null ? 0 : total - allBeBytes,
     be: beLimitBytes.map(limit => ({
       mem_limit: renderSize(limit),
-      container_bytes: total - feHeapBytes - (ofBes - limit),
+      container_bytes: total - feHeapBytes - (allBeBytes - limit),
     })),
   };
 }
@@ -140,17 +146,21 @@ function planWithTotal(host: UnvalidatedHost, total: number): MemoryPlan {
  * Returns the FE heap and each BE's limit in bytes. A percentage is converted here, as a share of `total`, because
  * StarRocks would take it as a share of the whole machine.
  */
-function amounts(
+function divideMemory(
   { fe, be, resources }: UnvalidatedHost,
   total: number,
 ): { feHeapBytes: number; beLimitBytes: number[] } {
-  const usual = Math.floor(Math.min(DEFAULT_FE_HEAP_BYTES_WITHOUT_BE, total / 4) / mebibyte) * mebibyte;
-  const heap = fe === null ? 0 : (parseSizeWithSourceSpan(resources.fe_heap)?.value ?? usual);
-  const written = be.map(({ mem_limit }) => (mem_limit === undefined ? undefined : bytesOf(mem_limit.value, total)));
-  const promised = written.reduce<number>((sum, limit) => sum + (limit ?? 0), 0);
-  const open = written.filter(limit => limit === undefined).length;
-  const share = (total * USABLE_SHARE - heap - promised) / Math.max(open, 1);
-  return { feHeapBytes: heap, beLimitBytes: written.map(limit => wholeUnits(limit ?? Math.max(share, 0))) };
+  const defaultHeap = Math.floor(Math.min(DEFAULT_FE_HEAP_BYTES_WITHOUT_BE, total / 4) / mebibyte) * mebibyte;
+  const heap = fe === null ? 0 : (parseSizeWithSourceSpan(resources.fe_heap)?.value ?? defaultHeap);
+
+  const declaredLimits = be.map(({ mem_limit }) =>
+    mem_limit === undefined ? undefined : bytesOf(mem_limit.value, total),
+  );
+  const declaredBytes = declaredLimits.reduce<number>((sum, limit) => sum + (limit ?? 0), 0);
+  const undeclaredCount = declaredLimits.filter(limit => limit === undefined).length;
+  const share = (total * USABLE_SHARE - heap - declaredBytes) / Math.max(undeclaredCount, 1);
+
+  return { feHeapBytes: heap, beLimitBytes: declaredLimits.map(limit => roundDownToUnit(limit ?? Math.max(share, 0))) };
 }
 
 function bytesOf(limit: string, total: number): number {
@@ -158,7 +168,7 @@ function bytesOf(limit: string, total: number): number {
   return percent === undefined ? (parseSize(limit) ?? 0) : (total * percent) / 100;
 }
 
-const wholeUnits = (bytes: number): number => {
+const roundDownToUnit = (bytes: number): number => {
   const unit = bytes >= gibibyte ? gibibyte : mebibyte;
   return Math.floor(bytes / unit) * unit;
 };
@@ -167,24 +177,28 @@ function checkWithTotal(
   host: UnvalidatedHost,
   { value: total, at: placeOfTotal }: Located<number>,
 ): ClusterYamlFinding[] {
-  const { feHeapBytes, beLimitBytes } = amounts(host, total);
-  const sum = feHeapBytes + beLimitBytes.reduce((all, limit) => all + limit, 0);
+  const { feHeapBytes, beLimitBytes } = divideMemory(host, total);
+  const sum = feHeapBytes + beLimitBytes.reduce((subtotal, limit) => subtotal + limit, 0);
   const starved = host.be.find((_, position) => beLimitBytes[position] === 0);
   if (sum <= total && starved === undefined) return [];
+
   const at =
     host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at ??
     parseSizeWithSourceSpan(host.resources.fe_heap)?.at ??
     placeOfTotal;
-  const parts = [
-    ...(feHeapBytes > 0 ? [`${amount(feHeapBytes)} of FE heap`] : []),
+  const consumers = [
+    ...(feHeapBytes > 0 ? [`${describeBytes(feHeapBytes)} of FE heap`] : []),
     ...beLimitBytes.flatMap((limit, position) =>
-      limit === 0 ? [] : `${amount(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`,
+      limit === 0 ? [] : `${describeBytes(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`,
     ),
   ];
+  const memory = `${hostMessagePrefix(host)}\`resources.memory\` (${describeBytes(total)})`;
+  const afterConsumers = consumers.length === 0 ? '' : ` after ${consumers.join(' and ')}`;
   const message =
     starved !== undefined && sum <= total
-      ? `${hostMessagePrefix(host)}\`resources.memory\` (${amount(total)}) leaves nothing for ${beDisplayName(starved.index)}${parts.length === 0 ? '' : ` after ${parts.join(' and ')}`}.`
-      : `${hostMessagePrefix(host)}\`resources.memory\` (${amount(total)}) is too small for ${parts.join(' and ')}.`;
+      ? `${memory} leaves nothing for ${beDisplayName(starved.index)}${afterConsumers}.`
+      : `${memory} is too small for ${consumers.join(' and ')}.`;
+
   return [
     {
       code: 'E_MEMORY',
@@ -199,19 +213,23 @@ function checkWithTotal(
 function checkWithoutTotal(host: UnvalidatedHost): ClusterYamlFinding[] {
   const at = host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at;
   if (at === undefined) return [];
+
   const percents = planMemory(host).be.map(({ mem_limit }) => parsePercentage(mem_limit) ?? 0);
-  const sum = percents.reduce((all, percent) => all + percent, 0);
+  const sum = percents.reduce((subtotal, percent) => subtotal + percent, 0);
+
   if (sum > 100) {
     return [
       {
         code: 'E_MEMORY',
         at,
         message: `${hostMessagePrefix(host)}the BEs together may use ${sum} % of the machine's memory.`,
-        hint: `Write at most ${percentOfEach(host)}% for each${host.fe === null ? '' : ', beside the FE'}.`,
+        hint: `Write at most ${defaultPercentPerBe(host)}% for each${host.fe === null ? '' : ', beside the FE'}.`,
       },
     ];
   }
-  if (host.fe === null || sum <= mostPercentBesideFe) return [];
+
+  if (host.fe === null || sum <= MAX_BE_PERCENT_BESIDE_FE) return [];
+
   return [
     {
       code: 'W_MEMORY_SHARED',
@@ -222,5 +240,5 @@ function checkWithoutTotal(host: UnvalidatedHost): ClusterYamlFinding[] {
   ];
 }
 
-const amount = (bytes: number): string =>
+const describeBytes = (bytes: number): string =>
   bytes >= gibibyte ? `${Number((bytes / gibibyte).toFixed(1))} GiB` : `${Math.floor(bytes / mebibyte)} MiB`;

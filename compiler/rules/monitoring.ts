@@ -12,6 +12,7 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 export function monitoringOnHost(address: string, draft: UnvalidatedCluster): MonitoringSettings | null {
   const { monitoring } = draft;
   if (monitoring?.host?.value !== address) return null;
+
   const { ports, retention } = applyDefaults(topLevelSchemas.monitoring, monitoring);
   return { ports, retention, alertmanager_files: containerFiles(monitoring.alertmanager_files, 'alertmanager') };
 }
@@ -24,12 +25,14 @@ export function monitoringPorts(address: string, draft: UnvalidatedCluster): Rea
   const ports = monitoringOnHost(address, draft)?.ports;
   const at = monitoring?.host?.at;
   if (monitoring === undefined || ports === undefined || at === undefined) return {};
+
   return recordPerMonitoringTool(name => monitoring.ports[name] ?? { value: ports[name], at });
 }
 
 export function checkMonitoring(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { monitoring } = draft;
   if (monitoring === undefined) return [];
+
   const { host, alertmanager_files: files } = monitoring;
   return [
     ...(host === undefined
@@ -43,16 +46,17 @@ export function checkMonitoring(draft: UnvalidatedCluster): ClusterYamlFinding[]
 /**
  * Matches the keys of alertmanager.yml that hold a secret. Each has a variant that reads a file, like `api_key_file`.
  */
-const secretKey =
+const SECRET_KEY =
   /\b(\w*(?:password|secret|token|token_id|credentials|(?:api|routing|service|user)_key|webhook_url|slack_api_url)|api_url(?=["']?\s*:\s*["']?https:\/\/hooks\.slack))["']?\s*:\s*[^\s#]/;
 
 /** Returns the first key with a secret in the text of a file of Alertmanager. */
-export const findAlertmanagerSecret = (file: string): string | undefined => secretKey.exec(file)?.[1];
+export const findAlertmanagerSecret = (file: string): string | undefined => SECRET_KEY.exec(file)?.[1];
 
 function checkAlertmanagerSecrets(files: ConfLines): ClusterYamlFinding[] {
   return files.flatMap(({ value }): ClusterYamlFinding[] => {
     const key = findAlertmanagerSecret(textValue(value)?.value ?? '');
     if (key === undefined) return [];
+
     const message = `\`${key}\` would be in git, where everybody who can read this repository can read it.`;
     const hint = `Write \`${key}_file: /etc/alertmanager/NAME\`, and under \`alertmanager_files\` \`NAME: PATH\` with the path of a file on the machine.`;
     return [{ code: 'E_PASSWORD', at: value.at, message, hint }];

@@ -20,24 +20,25 @@ export function checkOtherClusters(
   places: readonly Span[],
   others: readonly OtherCluster[],
 ): ClusterYamlFinding[] {
-  return others.flatMap(other => {
-    const theirs = new Set(other.cluster.hosts.map(machineOf));
-    return own.cluster.hosts.flatMap((host, index): ClusterYamlFinding[] =>
-      theirs.has(machineOf(host))
-        ? [
-            {
-              code: 'E_MACHINE_SHARED',
-              at: places[index] ?? FILE_START,
-              message: `${host.address} is a machine of two clusters: ${named(own)} and ${named(other)}.`,
-              hint: 'Take it out of one of them: a machine carries only one cluster, even with other ports.',
-            },
-          ]
-        : [],
-    );
+  return others.flatMap(otherCluster => {
+    const otherMachines = new Set(otherCluster.cluster.hosts.map(machineOf));
+
+    return own.cluster.hosts.flatMap((host, index): ClusterYamlFinding[] => {
+      if (!otherMachines.has(machineOf(host))) return [];
+
+      return [
+        {
+          code: 'E_MACHINE_SHARED',
+          at: places[index] ?? FILE_START,
+          message: `${host.address} is a machine of two clusters: ${nameWithFile(own)} and ${nameWithFile(otherCluster)}.`,
+          hint: 'Take it out of one of them: a machine carries only one cluster, even with other ports.',
+        },
+      ];
+    });
   });
 }
 
-const named = ({ file, cluster }: OtherCluster): string => `${cluster.name} (${file})`;
+const nameWithFile = ({ file, cluster }: OtherCluster): string => `${cluster.name} (${file})`;
 
 /**
  * Identifies a machine by its address and its SSH route, because separate networks can use the same private addresses.

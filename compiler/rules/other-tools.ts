@@ -20,34 +20,34 @@ const importFromClusterHint = (file: string): string =>
 const importFromFileHint = (file: string): string =>
   `Run \`${localCommand('mv', localPath(file), localPath('old.yaml'))}\`, then ${quoteCommand('import old.yaml --out', file)}. If that cluster runs, \`--from ADDRESS\` of an FE in place of old.yaml finds more.`;
 
-const has = (node: YamlNode | undefined, ...keys: readonly string[]): boolean =>
+const hasAnyKey = (node: YamlNode | undefined, ...keys: readonly string[]): boolean =>
   keys.some(key => childNode(node, key) !== undefined);
 
 /** Files that describe a cluster for another program, by their keys. */
-const tools: readonly OtherTool[] = [
+const OTHER_TOOLS: readonly OtherTool[] = [
   {
-    recognisesFile: root => has(root, 'fe_servers', 'be_servers', 'cn_servers'),
+    recognisesFile: root => hasAnyKey(root, 'fe_servers', 'be_servers', 'cn_servers'),
     name: 'a StarGo topology',
     hint: importFromFileHint,
   },
   {
     recognisesFile: root =>
-      has(root, 'apiVersion') || has(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
+      hasAnyKey(root, 'apiVersion') || hasAnyKey(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
     name: 'a Kubernetes manifest',
     hint: file =>
       `This program runs StarRocks on machines, without Kubernetes. To begin with the settings of that cluster, run ${quoteCommand('import --from ADDRESS --no-ssh --out', file, '--force')} with the address of an FE.`,
   },
   {
-    recognisesFile: root => has(root, 'services') && !has(root, 'cluster', 'hosts'),
+    recognisesFile: root => hasAnyKey(root, 'services') && !hasAnyKey(root, 'cluster', 'hosts'),
     name: 'a Docker Compose file',
     hint: importFromClusterHint,
   },
   {
     recognisesFile: root =>
-      !has(root, 'cluster', 'master_host') &&
+      !hasAnyKey(root, 'cluster', 'master_host') &&
       root.kind === 'map' &&
       [...root.entries.values()].some(
-        ({ value }) => childNode(value, 'hosts')?.kind === 'map' || has(value, 'children'),
+        ({ value }) => childNode(value, 'hosts')?.kind === 'map' || hasAnyKey(value, 'children'),
       ),
     name: 'an Ansible inventory',
     hint: importFromFileHint,
@@ -59,8 +59,11 @@ const tools: readonly OtherTool[] = [
  * @param out the cluster file to write
  */
 export function detectUnimportableFile(root: YamlNode, out: string): { name: string; hint: string } | undefined {
-  const tool = tools.find(({ recognisesFile }) => recognisesFile(root));
-  return tool === undefined || tool.hint === importFromFileHint ? undefined : { name: tool.name, hint: tool.hint(out) };
+  const tool = OTHER_TOOLS.find(({ recognisesFile }) => recognisesFile(root));
+  if (tool === undefined) return undefined;
+
+  const isImportable = tool.hint === importFromFileHint;
+  return isImportable ? undefined : { name: tool.name, hint: tool.hint(out) };
 }
 
 /**
@@ -68,8 +71,9 @@ export function detectUnimportableFile(root: YamlNode, out: string): { name: str
  * user would get an error for each of its keys.
  */
 export function detectConfigOfAnotherTool(root: YamlNode, file: string): ClusterYamlFinding | undefined {
-  const tool = tools.find(({ recognisesFile }) => recognisesFile(root));
+  const tool = OTHER_TOOLS.find(({ recognisesFile }) => recognisesFile(root));
   if (tool === undefined) return undefined;
+
   return {
     code: 'E_FILE_PASTED',
     at: root.at,

@@ -17,10 +17,10 @@ const HTTPS_DEFAULT = 8443;
 export function confPortsOfFe(lines: ConfLines): ConfPorts {
   const written = portsAmong(lines, FE_CONF_PORTS);
   const https = lines.find(({ name }) => name === 'enable_https');
-  const isOn = https?.value.kind === 'scalar' && https.value.value === true;
-  return isOn && written['https_port'] === undefined
-    ? { ...written, https_port: { value: HTTPS_DEFAULT, at: https.key } }
-    : written;
+  const isHttpsOn = https?.value.kind === 'scalar' && https.value.value === true;
+  if (!isHttpsOn || written['https_port'] !== undefined) return written;
+
+  return { ...written, https_port: { value: HTTPS_DEFAULT, at: https.key } };
 }
 
 export const confPortsOfBe = (lines: ConfLines): ConfPorts => portsAmong(lines, BE_CONF_PORTS);
@@ -46,8 +46,10 @@ export const checkConfPorts = (draft: UnvalidatedCluster): ClusterYamlFinding[] 
 const checkPortValues = (lines: ConfLines, names: readonly string[]): ClusterYamlFinding[] =>
   lines.flatMap(({ name, value }): ClusterYamlFinding[] => {
     if (!names.includes(name)) return [];
+
     const port = integerValue(value)?.value;
     if (port !== undefined && port >= -1 && port <= MAX_PORT) return [];
+
     const message = `\`${name}\` is not a port.`;
     return [{ code: 'E_RANGE', at: value.at, message, hint: `Write a number from 1 to ${MAX_PORT}.` }];
   });
@@ -59,7 +61,7 @@ export function checkEphemeralPorts({
   monitoring,
   clients,
 }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const all: Readonly<Record<string, Located<number> | undefined>>[] = [
+  const portGroups: Readonly<Record<string, Located<number> | undefined>>[] = [
     fe_ports,
     ...hosts.flatMap(({ fe_conf, be }) => [
       confPortsOfFe(fe_conf),
@@ -68,23 +70,26 @@ export function checkEphemeralPorts({
     monitoring?.ports ?? {},
     { port: clients?.port, http_port: clients?.http_port },
   ];
-  const wrong = all.flatMap(ports =>
+
+  const ephemeral = portGroups.flatMap(ports =>
     Object.entries(ports).flatMap(([name, port]) =>
       port !== undefined && isEphemeralPort(port.value) ? [[name, port] as const] : [],
     ),
   );
   // Report each written port once, because every host inherits the ports of `defaults`.
-  const once = uniqueBy(wrong, ([, port]) => port.at.start);
-  const [first] = once;
+  const distinct = uniqueBy(ephemeral, ([, port]) => port.at.start);
+  const [first] = distinct;
   if (first === undefined) return [];
-  const names = [...new Set(once.map(([name, { value }]) => `\`${name}\` ${value}`))];
-  const fixed = [...new Set(once.flatMap(([name]) => (IMMUTABLE_PORTS.has(name) ? [`\`${name}\``] : [])))];
+
+  const names = [...new Set(distinct.map(([name, { value }]) => `\`${name}\` ${value}`))];
+  const immutable = [...new Set(distinct.flatMap(([name]) => (IMMUTABLE_PORTS.has(name) ? [`\`${name}\``] : [])))];
+  const [, firstPort] = first;
   return [
     {
       code: 'W_PORT_OF_CLIENTS',
-      at: first[1].at,
+      at: firstPort.at,
       message: `Linux gives the ports ${EPHEMERAL_PORT_RANGE} to outgoing connections, so a node may find its port taken when it starts: ${names.join(', ')}.`,
-      hint: `Write lower ports before the first deploy${fixed.length === 0 ? '' : `: ${fixed.join(', ')} can never change later`}. For machines that run already, ${quoteCommand('doctor')} says how to reserve them.`,
+      hint: `Write lower ports before the first deploy${immutable.length === 0 ? '' : `: ${immutable.join(', ')} can never change later`}. For machines that run already, ${quoteCommand('doctor')} says how to reserve them.`,
     },
   ];
 }

@@ -2,13 +2,13 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { MapEntry, Span, YamlNode } from '../source/node.ts';
 
 /** Corrects the file name `alertmanager.yaml`, because Alertmanager reads only `alertmanager.yml`. */
-const ofAlertmanager: ReadonlyMap<string, string> = new Map([['alertmanager.yaml', 'alertmanager.yml']]);
+const ALERTMANAGER_FILE_NAMES: ReadonlyMap<string, string> = new Map([['alertmanager.yaml', 'alertmanager.yml']]);
 
 /**
  * Maps former names of keys, this project's or StarRocks', to their present names. The outer key is the name of the
  * parent mapping, or '' for the top level of the file.
  */
-const renamed: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
+const RENAMED_BY_PARENT: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
   ['', new Map([['replication_num', 'default_replication_num']])],
   [
     'ports',
@@ -17,11 +17,13 @@ const renamed: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
       ['heartbeat_port', 'heartbeat_service_port'],
     ]),
   ],
-  ['alertmanager_files', ofAlertmanager],
+  ['alertmanager_files', ALERTMANAGER_FILE_NAMES],
 ]);
 
 /** Maps each former name to the present one, regardless of its mapping. */
-export const renamedKeys: ReadonlyMap<string, string> = new Map([...renamed.values()].flatMap(names => [...names]));
+export const renamedKeys: ReadonlyMap<string, string> = new Map(
+  [...RENAMED_BY_PARENT.values()].flatMap(names => [...names]),
+);
 
 /**
  * Gives old keys their present names, so that an old file keeps its meaning.
@@ -32,36 +34,43 @@ export function renameLegacyKeys(root: YamlNode): { root: YamlNode; findings: Cl
   return { root: rename(root, '', findings), findings };
 }
 
-function rename(node: YamlNode, owner: string, findings: ClusterYamlFinding[]): YamlNode {
+function rename(node: YamlNode, parentKey: string, findings: ClusterYamlFinding[]): YamlNode {
   if (node.kind === 'scalar') return node;
   if (node.kind === 'list') return { ...node, items: node.items.map(item => rename(item, '[]', findings)) };
+
   const entries = new Map<string, MapEntry>();
   for (const [name, { key, value }] of node.entries) {
-    const today = renamed.get(owner)?.get(name) ?? name;
-    const twin = today === name ? undefined : node.entries.get(today);
-    if (twin !== undefined) findings.push(twice(name, today, key, twin.key));
-    else if (today !== name) findings.push(oldName(name, today, key));
-    if (twin === undefined) entries.set(today, { key, value: rename(value, name, findings) });
+    const presentName = RENAMED_BY_PARENT.get(parentKey)?.get(name) ?? name;
+    const isRenamed = presentName !== name;
+    const duplicate = isRenamed ? node.entries.get(presentName) : undefined;
+    if (duplicate !== undefined) {
+      findings.push(bothNamesError(name, presentName, key, duplicate.key));
+      continue;
+    }
+
+    if (isRenamed) findings.push(oldNameWarning(name, presentName, key));
+    entries.set(presentName, { key, value: rename(value, name, findings) });
   }
+
   return { ...node, entries };
 }
 
-const oldName = (name: string, today: string, at: Span): ClusterYamlFinding => ({
+const oldNameWarning = (name: string, presentName: string, at: Span): ClusterYamlFinding => ({
   code: 'W_RENAMED_KEY',
   at,
-  message: `\`${name}\` is ${ofAlertmanager.has(name) ? '' : 'now '}called \`${today}\`.`,
-  hint: `Write \`${today}\`.`,
+  message: `\`${name}\` is ${ALERTMANAGER_FILE_NAMES.has(name) ? '' : 'now '}called \`${presentName}\`.`,
+  hint: `Write \`${presentName}\`.`,
 });
 
-const twice = (name: string, today: string, at: Span, other: Span): ClusterYamlFinding => ({
+const bothNamesError = (name: string, presentName: string, at: Span, presentKeyAt: Span): ClusterYamlFinding => ({
   code: 'E_DUPLICATE_KEY',
   at,
-  message: `\`${name}\` is ${ofAlertmanager.has(name) ? 'another' : 'the old'} name of \`${today}\`, which is written too.`,
-  hint: `Keep \`${today}\`.`,
-  related: [{ at: other, message: `\`${today}\` is written here` }],
+  message: `\`${name}\` is ${ALERTMANAGER_FILE_NAMES.has(name) ? 'another' : 'the old'} name of \`${presentName}\`, which is written too.`,
+  hint: `Keep \`${presentName}\`.`,
+  related: [{ at: presentKeyAt, message: `\`${presentName}\` is written here` }],
 });
 
 /** Returns the former name of a port's key, or undefined. Editing ports needs it, because a file may still use it. */
 export function legacyPortName(port: string): string | undefined {
-  return [...(renamed.get('ports') ?? [])].find(([, today]) => today === port)?.[0];
+  return [...(RENAMED_BY_PARENT.get('ports') ?? [])].find(([, presentName]) => presentName === port)?.[0];
 }

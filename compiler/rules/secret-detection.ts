@@ -3,21 +3,21 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import type { Located, Span } from '../source/node.ts';
 
-const secretName =
+const SECRET_NAME =
   /^(?!enable_).*(passwo?r?d|pwd|secret|(secret|access|shared|private|master)_key|(auth|sas)_token|_sk)$/i;
 
 /** Tells whether StarRocks keeps a secret under this key of fe.conf or be.conf, for example `ssl_keystore_password`. */
-const isSecretKey = (name: string): boolean => secretName.test(name);
+const isSecretKey = (name: string): boolean => SECRET_NAME.test(name);
 
 /** The name of an environment variable that holds a secret, as a pattern. */
 export const ENV_NAME_PATTERN = '[A-Z_][A-Z0-9_]*';
-const variable = new RegExp(`^${ENV_NAME_PATTERN}$`);
+const ENV_NAME = new RegExp(`^${ENV_NAME_PATTERN}$`);
 
 /**
  * Whether a name has the upper-case form of an environment variable. StarRocks' conf keys are in lower case, so this
  * tells the two apart in `fe_secrets` and `be_secrets`.
  */
-export const isEnvVariableName = (name: string): boolean => variable.test(name);
+export const isEnvVariableName = (name: string): boolean => ENV_NAME.test(name);
 
 /** The lines of `fe_secrets` or `be_secrets` that belong into the conf file. */
 export const confSecrets = (secrets: ConfLines): ConfLines => secrets.filter(({ name }) => !isEnvVariableName(name));
@@ -31,20 +31,22 @@ export const suggestEnvName = (name: string): string => name.toUpperCase().repla
 export const isAwsAccessKey = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(text);
 
 /** Further forms that only secrets have: a private key, a token of GitHub, a JSON web token, a login in a URL. */
-const secretForm = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
+const SECRET_FORM = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
 
 const isCertainSecret = (name: string, value: string): boolean =>
-  isSecretKey(name) || isAwsAccessKey(value) || secretForm.test(value);
+  isSecretKey(name) || isAwsAccessKey(value) || SECRET_FORM.test(value);
 
 /** Matches a URL with a user part, which may be a token. Azure URLs are exempt: they have a container's name there. */
-const urlWithUser = /(?<!(?:abfs|wasb)s?:)\/\/[^\s/]*@/;
+const URL_WITH_USER = /(?<!(?:abfs|wasb)s?:)\/\/[^\s/]*@/;
 
 /**
  * Whether a value is certainly or probably a secret. A path under a name such as GOOGLE_APPLICATION_CREDENTIALS does
  * not count, because it only names a file.
  */
 const isLikelySecret = (name: string, value: string): boolean =>
-  isCertainSecret(name, value) || urlWithUser.test(value) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
+  isCertainSecret(name, value) ||
+  URL_WITH_USER.test(value) ||
+  (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
 
 /** Finds `name=value` with a secret in JVM options or in a URL, such as `-Djavax.net.ssl.trustStorePassword=…`. */
 export const secretProperties = (text: string): (readonly [name: string, value: string])[] =>
@@ -77,16 +79,16 @@ export const isSurelySecret = ({ name, value }: ConfLine): boolean => isCertainS
 
 /**
  * Returns a finding about a secret in cluster.yaml, without quoting the secret.
- * @param way a hint on how to keep the secret out of git. If it is given the finding is an error, otherwise a warning.
+ * @param remedy says how to keep the secret out of git. If it is given the finding is an error, otherwise a warning.
  */
-export const plaintextSecretFinding = (name: string, at: Span, way?: string): ClusterYamlFinding => ({
-  code: way === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',
+export const plaintextSecretFinding = (name: string, at: Span, remedy?: string): ClusterYamlFinding => ({
+  code: remedy === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',
   at,
   message: `\`${name}\` holds a secret, and everybody who can read this repository can read it.`,
-  hint: `${way ?? 'Keep the repository private.'} If other people could read it before, change the secret.`,
+  hint: `${remedy ?? 'Keep the repository private.'} If other people could read it before, change the secret.`,
 });
 
-const secretText = [
+const SECRET_PATTERNS_IN_FILES = [
   /-----BEGIN [A-Z ]*PRIVATE KEY-----/,
   // A password or secret as a property in Hadoop's XML, and as a line of a properties file.
   /<name>[^<]*(password|secret)[^<]*<\/name>\s*<value>[^<$]/i,
@@ -94,7 +96,8 @@ const secretText = [
 ];
 
 /** Tells whether the text of a configuration file holds a secret. */
-export const fileTextHasSecret = (text: string): boolean => secretText.some(sign => sign.test(text));
+export const fileTextHasSecret = (text: string): boolean =>
+  SECRET_PATTERNS_IN_FILES.some(pattern => pattern.test(text));
 
 /**
  * Reports secrets that are written in plain text under `fe_env` or `be_env`.
@@ -106,10 +109,11 @@ export const checkPlaintextEnvSecrets = (
 ): ClusterYamlFinding[] =>
   variables.flatMap(line => {
     if (!isSurelySecret(line)) return [];
-    const way = isEnvVariableName(line.name)
+
+    const remedy = isEnvVariableName(line.name)
       ? `Write \`${owner}: { ${line.name}: ${line.name} }\` instead.`
       : undefined;
-    return [plaintextSecretFinding(line.name, line.key, way)];
+    return [plaintextSecretFinding(line.name, line.key, remedy)];
   });
 
 /** Reports secrets in `fe_conf`, `be_conf` and the JVM options. */
@@ -118,17 +122,11 @@ export const checkPlaintextConfSecrets = (
   options: Located<string> | undefined,
   kind: 'fe' | 'be',
 ): ClusterYamlFinding[] => [
-  ...conf.flatMap(line =>
-    isSurelySecret(line)
-      ? [
-          plaintextSecretFinding(
-            line.name,
-            line.key,
-            `Write \`${kind}_secrets: { ${line.name}: ${suggestEnvName(line.name)} }\` instead.`,
-          ),
-        ]
-      : [],
-  ),
+  ...conf
+    .filter(isSurelySecret)
+    .map(({ name, key }) =>
+      plaintextSecretFinding(name, key, `Write \`${kind}_secrets: { ${name}: ${suggestEnvName(name)} }\` instead.`),
+    ),
   ...(options === undefined
     ? []
     : secretProperties(options.value).map(([name]) => plaintextSecretFinding(name, options.at))),
@@ -156,15 +154,17 @@ export function downgradeExistingSecretErrors(
   before: PreviousCompileOutput,
 ): ClusterYamlFinding[] {
   if (!findings.some(({ code }) => code === 'E_CONF_SECRET')) return [...findings];
-  const known = new Set(
-    [...before.readConfText().matchAll(LITERAL_SETTING)].map(([, ofConf, variable]) => ofConf ?? variable),
-  );
-  for (const name of propertiesOf(before.clusterJson)) known.add(name);
-  return findings.map(one => {
-    const name = text.slice(one.at.start, one.at.end).replaceAll(/["']/g, '');
-    return one.code === 'E_CONF_SECRET' && known.has(name) ? { ...one, code: 'W_CONF_SECRET' } : one;
+
+  const settings = [...before.readConfText().matchAll(LITERAL_SETTING)];
+  const existingNames = new Set(settings.map(([, confKey, variable]) => confKey ?? variable));
+  for (const name of bucketPropertyNames(before.clusterJson)) existingNames.add(name);
+
+  return findings.map(finding => {
+    const name = text.slice(finding.at.start, finding.at.end).replaceAll(/["']/g, '');
+    const isExistingSecret = finding.code === 'E_CONF_SECRET' && existingNames.has(name);
+    return isExistingSecret ? { ...finding, code: 'W_CONF_SECRET' } : finding;
   });
 }
 
-const propertiesOf = (json: unknown): string[] =>
+const bucketPropertyNames = (json: unknown): string[] =>
   ['shared_data', 'backup'].flatMap(bucket => Object.keys(jsonField(jsonField(json, bucket), 'properties') ?? {}));

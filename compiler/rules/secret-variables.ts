@@ -1,20 +1,20 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseBooleanWord } from '../forms/value-kinds.ts';
 import type { ConfLines } from '../schema/settings.ts';
-import { textValue } from '../source/node.ts';
+import { type Span, textValue } from '../source/node.ts';
 import { confSecrets, envSecrets, isAwsAccessKey, isEnvVariableName, suggestEnvName } from './secret-detection.ts';
 import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** The last clause of each hint about a secret that was found in cluster.yaml. */
 const CHANGE_SECRET_HINT = 'if this is a real one and was committed, change it.';
 
-const namesPassword = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?(_|$)/;
+const PASSWORD_NAME = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?(_|$)/;
 
 /**
  * Whether the text is surely the name of a password's environment variable, and not a password in capital letters. Only
  * a name may appear in a log.
  */
-export const isPasswordVariable = (text: string): boolean => isEnvVariableName(text) && namesPassword.test(text);
+export const isPasswordVariable = (text: string): boolean => isEnvVariableName(text) && PASSWORD_NAME.test(text);
 
 /** Refuses a password in the file, because git keeps it for ever. The file may only name the variable that holds it. */
 export function checkPassword(draft: UnvalidatedCluster): ClusterYamlFinding[] {
@@ -24,7 +24,9 @@ export function checkPassword(draft: UnvalidatedCluster): ClusterYamlFinding[] {
     const message = `\`${user.value}\` is not root: user names are case-sensitive.`;
     return [{ code: 'W_USER_NAME', at: user.at, message, hint: 'Write `root`.' }];
   }
+
   if (password === undefined) return [];
+
   const { kind, at } = password;
   const value = kind === 'scalar' ? password.value : '';
   if (value === false && deployUserOf(draft) !== ROOT) {
@@ -37,20 +39,27 @@ export function checkPassword(draft: UnvalidatedCluster): ClusterYamlFinding[] {
       },
     ];
   }
+
   if (typeof value === 'boolean' || value === null) return [];
-  const written = String(value);
-  const meant = /^(none|null|nil)$/i.test(written) ? false : parseBooleanWord(written);
-  if (meant !== undefined) {
+  return checkPasswordText(String(value), at);
+}
+
+/** Checks a `password` that is not a boolean. The text must be the name of the variable that holds the password. */
+function checkPasswordText(written: string, at: Span): ClusterYamlFinding[] {
+  const intended = /^(none|null|nil)$/i.test(written) ? false : parseBooleanWord(written);
+  if (intended !== undefined) {
     return [
       {
         code: 'E_TYPE',
         at,
-        message: `\`password\` is the text \`${written}\`, which YAML 1.2 does not read as ${meant}.`,
-        hint: `Write \`${meant}\`, without quotes.`,
+        message: `\`password\` is the text \`${written}\`, which YAML 1.2 does not read as ${intended}.`,
+        hint: `Write \`${intended}\`, without quotes.`,
       },
     ];
   }
+
   if (isPasswordVariable(written)) return [];
+
   // Do not repeat the value: diagnostics end up in logs and comments.
   if (isEnvVariableName(written)) {
     return [
@@ -119,20 +128,23 @@ export const isSafeVariableName = (text: string): boolean => isEnvVariableName(t
 /** Refuses a value that is not a variable name, and a key that is also set in `conf`. */
 export const checkSecretReferences = (secrets: ConfLines, conf: ConfLines, file: string): ClusterYamlFinding[] =>
   secrets.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
-    const twin = conf.find(line => line.name === name);
-    if (twin !== undefined) {
+    const duplicate = conf.find(line => line.name === name);
+    if (duplicate !== undefined) {
       const message = `\`${name}\` is in \`${file}\` too.`;
-      const related = [{ at: twin.key, message: 'the other line' }];
+      const related = [{ at: duplicate.key, message: 'the other line' }];
       return [{ code: 'E_DUPLICATE_KEY', at: key, message, hint: 'Delete that line.', related }];
     }
+
     const variable = textValue(value)?.value;
-    const isOfAws = isAwsAccessKey(variable ?? '');
-    if (variable !== undefined && looksLikeSecretValue(variable) && !isOfAws) {
+    const isAwsKey = isAwsAccessKey(variable ?? '');
+    if (variable !== undefined && looksLikeSecretValue(variable) && !isAwsKey) {
       const message = `\`${name}\` names an environment variable, but the name looks like the secret itself.`;
       const hint = `If it is, write \`${name}: ${suggestEnvName(name)}\`, and change the secret if it was ever committed.`;
       return [{ code: 'W_PASSWORD_NAME', at: value.at, message, hint }];
     }
-    if (variable === undefined || (isEnvVariableName(variable) && !isOfAws)) return [];
+
+    if (variable === undefined || (isEnvVariableName(variable) && !isAwsKey)) return [];
+
     return [
       {
         code: 'E_PASSWORD',

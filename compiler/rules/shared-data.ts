@@ -24,6 +24,7 @@ export const META_PORT = 6090;
 
 export function sharedDataBucket({ shared_data: shared }: UnvalidatedCluster): BucketSettings | null {
   if (shared === undefined) return null;
+
   const { location, properties, secrets } = shared;
   return {
     location: location?.value ?? '',
@@ -49,22 +50,22 @@ export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[]
   const release = draft.starrocks.version?.value ?? '';
   if (shared === undefined) return draft.hosts.flatMap(host => checkIgnoredObjectStorageConf(host, release));
 
-  const ofVolume = checkStorageVolume(shared, draft.starrocks.version?.value);
-  const isVolumeRefused = ofVolume.some(({ code }) => code.startsWith('E_'));
+  const volumeFindings = checkStorageVolume(shared, draft.starrocks.version?.value);
+  const isVolumeRefused = volumeFindings.some(({ code }) => code.startsWith('E_'));
   return [
-    ...ofVolume,
-    ...(isVolumeRefused ? [] : silentPlainHttp(shared)),
+    ...volumeFindings,
+    ...(isVolumeRefused ? [] : warnOfSilentPlainHttp(shared)),
     ...checkStorageInConf(draft, shared, release),
     ...refuseBeSettings(draft),
-    ...unwantedComputeNodes(draft),
-    ...backendPorts(draft),
-    ...replicas(draft),
-    ...withoutComputeNodes(draft),
+    ...warnOfUnwantedComputeNodes(draft),
+    ...refuseBePorts(draft),
+    ...refuseReplicas(draft),
+    ...checkHasComputeNode(draft),
   ];
 }
 
 /** Warns of an endpoint that means plain HTTP without saying so. Running clusters depend on that meaning, so it stays. */
-function silentPlainHttp({ properties }: DraftSharedData): ClusterYamlFinding[] {
+function warnOfSilentPlainHttp({ properties }: DraftSharedData): ClusterYamlFinding[] {
   const line = properties.find(({ name }) => name === 'aws.s3.endpoint');
   if (line === undefined || declaredScheme(confLinesAsRecord(properties)) !== undefined) return [];
   const endpoint = confValueText(line.value);
@@ -92,20 +93,23 @@ const checkStorageInConf = (
 
 /** Returns the hint for a storage line in `fe_conf`. It says "delete" only if `shared_data` has the same value. */
 function moveLineHint(shared: DraftSharedData, line: SharedDataSetting | undefined): string {
-  const said = 'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
-  if (line === undefined) return said;
+  const deleteHint = 'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
+  if (line === undefined) return deleteHint;
   if (line.parentKey === null) return 'Delete the line: a storage volume has no such property.';
+
   if (line.parentKey === 'location') {
     const isSame = shared.location?.value.replace(/\/+$/, '') === line.value.replace(/\/+$/, '');
     return isSame
-      ? said
+      ? deleteHint
       : `\`shared_data.location\` is not ${line.value}. Write the right one there, then delete this line.`;
   }
+
   const { parentKey, name, value } = line;
   if (!hasBucketProperty(shared, name))
     return `Write \`${name}: ${toInlineYaml(parseScalar(value))}\` under \`shared_data.${parentKey}\`, in place of this line.`;
-  const there = confLinesAsRecord(shared.properties)[name];
-  if (parentKey === 'secrets' || there === undefined || there === value) return said;
+
+  const declared = confLinesAsRecord(shared.properties)[name];
+  if (parentKey === 'secrets' || declared === undefined || declared === value) return deleteHint;
   return `\`${name}\` of \`shared_data\` has another value. Write the right one there, then delete this line.`;
 }
 
@@ -132,11 +136,13 @@ function refuseBeSettings({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
  * Warns if a host of a shared-data cluster has `be: none`. The user may want only an FE there, but the host still gets
  * a compute node.
  */
-function unwantedComputeNodes({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
+function warnOfUnwantedComputeNodes({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (childNode(childNode(root, 'defaults'), 'cn') !== undefined) return [];
+
   return listItems(childNode(root, 'hosts')).flatMap((entry): ClusterYamlFinding[] => {
     const be = textValue(childNode(entry, 'be'));
     if (be?.value !== 'none' || childNode(entry, 'cn') !== undefined) return [];
+
     const message = 'With `shared_data`, this host gets a compute node although it has `be: none`.';
     const hint = 'Write `cn: none` in its place for a host without one, or `cn: true` to keep it.';
     return [{ code: 'W_SHARED_DATA', at: be.at, message, hint }];
@@ -144,24 +150,27 @@ function unwantedComputeNodes({ root }: UnvalidatedCluster): ClusterYamlFinding[
 }
 
 /** Refuses ports of BEs, because a compute node would not take them. */
-const backendPorts = ({ root }: UnvalidatedCluster): ClusterYamlFinding[] =>
+const refuseBePorts = ({ root }: UnvalidatedCluster): ClusterYamlFinding[] =>
   settingsOf(root).flatMap(node =>
     bePortNames.flatMap((name): ClusterYamlFinding[] => {
       const port = childNode(childNode(node, 'ports'), name);
       if (port === undefined) return [];
+
       const message = `\`${name}\` is here a port of BEs, and a cluster with \`shared_data\` has compute nodes.`;
       return [{ code: 'E_SHARED_DATA', at: port.at, message, hint: 'Write it under `cn.ports`.' }];
     }),
   );
 
-function replicas({ default_replication_num: { value, at } }: UnvalidatedCluster): ClusterYamlFinding[] {
+function refuseReplicas({ default_replication_num: { value, at } }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (value === 1) return [];
+
   const message = `\`default_replication_num\` is ${value}, but on object storage StarRocks writes every tablet once.`;
   return [{ code: 'E_SHARED_DATA', at, message, hint: 'Delete the line: the storage keeps its own copies.' }];
 }
 
-function withoutComputeNodes({ hosts, hostsKeyAt }: UnvalidatedCluster): ClusterYamlFinding[] {
+function checkHasComputeNode({ hosts, hostsKeyAt }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (hosts.length === 0 || !hasNoAddressRanges(hosts) || hosts.some(({ be }) => be.length > 0)) return [];
+
   const message = 'No host has a compute node, so the cluster cannot store data.';
   return [{ code: 'E_NO_BE', at: hostsKeyAt, message, hint: 'Remove `cn: none` from a host or from `defaults`.' }];
 }

@@ -7,43 +7,52 @@ import { checkMalformedIpv4Server } from './addresses.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses a truncated host key, which would later look as if a different machine answered. */
-const checkHostKey = (key: Located<string> | undefined): ClusterYamlFinding[] =>
-  key === undefined || !/\b(ssh-|ecdsa-)\S+ \S/.test(key.value) || extractHostKey(key.value) !== undefined
-    ? []
-    : [
-        {
-          code: 'E_FORMAT',
-          at: key.at,
-          message: 'This host key is cut off.',
-          hint: `Copy the whole line, or delete it: ${quoteCommand('trust')} learns the key.`,
-        },
-      ];
+function checkHostKey(key: Located<string> | undefined): ClusterYamlFinding[] {
+  if (key === undefined) return [];
+
+  const beginsLikeKey = /\b(ssh-|ecdsa-)\S+ \S/.test(key.value);
+  if (!beginsLikeKey || extractHostKey(key.value) !== undefined) return [];
+
+  return [
+    {
+      code: 'E_FORMAT',
+      at: key.at,
+      message: 'This host key is cut off.',
+      hint: `Copy the whole line, or delete it: ${quoteCommand('trust')} learns the key.`,
+    },
+  ];
+}
 
 /**
  * Refuses mistyped SSH addresses and host keys. Also refuses two hosts with the same SSH server, because a deploy would
  * put both nodes on one machine.
  */
 export function checkSsh({ hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const seen = new Map<string, { place: Span; hasSshHost: boolean }>();
+  const hostsByServer = new Map<string, { place: Span; hasSshHost: boolean }>();
+
   return hosts.flatMap(({ address, ssh, at }): ClusterYamlFinding[] => {
-    const misread = [
+    const malformed = [
       ...[ssh.ssh_host, ssh.bastion.host].flatMap(checkMalformedIpv4Server),
       ...[ssh.host_key, ssh.bastion.host_key].flatMap(checkHostKey),
     ];
-    if (misread.length > 0) return misread;
+    if (malformed.length > 0) return malformed;
+
     const server = ssh.ssh_host?.value ?? address?.value;
     if (server === undefined) return [];
+
     const { port, bastion } = applyDefaults(HOST_SCHEMA.properties.ssh, ssh);
     const key = JSON.stringify([server.toLowerCase(), port, bastion.host]);
     const place = ssh.ssh_host?.at ?? at;
-    const named = ssh.ssh_host !== undefined;
-    const first = seen.get(key);
+    const hasSshHost = ssh.ssh_host !== undefined;
+    const first = hostsByServer.get(key);
     if (first === undefined) {
-      seen.set(key, { place, hasSshHost: named });
+      hostsByServer.set(key, { place, hasSshHost });
       return [];
     }
+
     // `checkHostAddresses` reports an address that is written twice.
-    if (!named && !first.hasSshHost) return [];
+    if (!hasSshHost && !first.hasSshHost) return [];
+
     return [
       {
         code: 'E_SSH_DUPLICATE',
@@ -56,7 +65,7 @@ export function checkSsh({ hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
   });
 }
 
-const fingerprint = /(?:^|\s)(SHA256:[A-Za-z0-9+/]{43})=?(?:\s|$)/;
+const FINGERPRINT = /(?:^|\s)(SHA256:[A-Za-z0-9+/]{43})=?(?:\s|$)/;
 const PUBLIC_KEY = /(?:^|\s)(ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp\d+)\s+([A-Za-z0-9+/][A-Za-z0-9+/=\s]*)/;
 
 /**
@@ -65,8 +74,9 @@ const PUBLIC_KEY = /(?:^|\s)(ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp\d+)\s+([A-Za-z
  * @returns undefined if there is no whole key in the text
  */
 function extractHostKey(written: string): string | undefined {
-  const print = fingerprint.exec(written)?.[1];
-  if (print !== undefined) return print;
+  const fingerprint = FINGERPRINT.exec(written)?.[1];
+  if (fingerprint !== undefined) return fingerprint;
+
   const [, type, base64 = ''] = PUBLIC_KEY.exec(written) ?? [];
   // Look at no more than 64 pieces of a folded key: even a key of 16,384 bits has only 45 lines of 64 characters.
   const words = base64.trim().split(/\s+/).slice(0, 64);
@@ -82,13 +92,16 @@ export const normalizeHostKey = (written: string): string => extractHostKey(writ
  */
 function isCompleteKey(base64: string): boolean {
   if (!/^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(base64)) return false;
+
   const bytes = Uint8Array.from(atob(base64), character => character.charCodeAt(0));
   const view = new DataView(bytes.buffer);
-  let at = 0;
-  let strings = 0;
-  while (at + 4 <= bytes.length) {
-    at += 4 + view.getUint32(at);
-    strings += 1;
+
+  let offset = 0;
+  let stringCount = 0;
+  while (offset + 4 <= bytes.length) {
+    offset += 4 + view.getUint32(offset);
+    stringCount += 1;
   }
-  return at === bytes.length && strings > 1;
+
+  return offset === bytes.length && stringCount > 1;
 }

@@ -20,7 +20,7 @@ export const isStorageKey = (key: string): boolean =>
   );
 
 /** Maps each fe.conf key that holds a storage location to the URL scheme of that location. */
-const schemes: ReadonlyMap<string, string> = new Map([
+const SCHEME_BY_KEY: ReadonlyMap<string, string> = new Map([
   ['aws_s3_path', 's3'],
   ['azure_blob_path', 'azblob'],
   ['azure_adls2_path', 'adls2'],
@@ -48,39 +48,45 @@ interface FeLines {
 export function toSharedDataSetting(line: ConfLine, host: FeLines, release: string): SharedDataSetting | undefined {
   const { fe_conf, fe_secrets } = host;
   // Also read `aws_s3_bucket`. StarRocks has no such key, but people write it.
-  const [bucket, path] = ['aws_s3_bucket', 'aws_s3_path'].map(key => fe_conf.find(({ name }) => name === key));
+  const bucket = fe_conf.find(({ name }) => name === 'aws_s3_bucket');
+  const path = fe_conf.find(({ name }) => name === 'aws_s3_path');
   if (bucket !== undefined && (line === bucket || line === path))
-    return line === (path ?? bucket) ? { parentKey: 'location', value: inBucket(bucket, path) } : undefined;
+    return line === (path ?? bucket) ? { parentKey: 'location', value: bucketLocation(bucket, path) } : undefined;
+
   const value = confValueText(line.value);
-  const scheme = schemes.get(line.name);
+  const scheme = SCHEME_BY_KEY.get(line.name);
   const name = propertyFor(line, host);
   if (name === line.name && scheme === undefined) return undefined;
   if (scheme === undefined && name.startsWith('aws.s3.') && !s3VolumePropertiesOf(release).includes(name))
     return { parentKey: null };
+
   // For a secret, suggest a variable name and never copy the written value: it may be the secret itself, and hints end
   // up in logs.
   if (fe_secrets.includes(line) || holdsSecret(name, value))
     return scheme === undefined ? { parentKey: 'secrets', name, value: suggestEnvName(name) } : undefined;
+
   if (scheme === undefined) return { parentKey: 'properties', name, value };
   return { parentKey: 'location', value: value.includes('://') ? value : `${scheme}://${value}` };
 }
 
 /** Corrects a name such as `aws_s3_use_ssl`, unless another line has the right one. */
 function propertyFor({ name }: ConfLine, host: FeLines): string {
-  const meant = propertyLike(name);
-  const isTaken = storageConfLines(host).some(other => volumePropertyName(other.name) === meant);
-  return meant === undefined || isTaken ? volumePropertyName(name) : meant;
+  const intended = propertyLike(name);
+  const isTaken = storageConfLines(host).some(line => volumePropertyName(line.name) === intended);
+  return intended === undefined || isTaken ? volumePropertyName(name) : intended;
 }
 
-function inBucket(bucket: ConfLine, path: ConfLine | undefined): string {
-  const parts = (line: ConfLine | undefined) =>
-    line === undefined
-      ? []
-      : confValueText(line.value)
-          .replace(/^s3:\/\//, '')
-          .split('/');
-  const [[name = ''], folders] = [parts(bucket), parts(path).filter(part => part !== '')];
-  return `s3://${(folders[0] === name ? folders : [name, ...folders]).join('/')}`;
+function bucketLocation(bucket: ConfLine, path: ConfLine | undefined): string {
+  const [bucketName = ''] = pathSegments(bucket);
+  const folders = path === undefined ? [] : pathSegments(path).filter(segment => segment !== '');
+
+  const segments = folders[0] === bucketName ? folders : [bucketName, ...folders];
+  return `s3://${segments.join('/')}`;
+}
+
+function pathSegments(line: ConfLine): string[] {
+  const path = confValueText(line.value).replace(/^s3:\/\//, '');
+  return path.split('/');
 }
 
 export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
@@ -88,17 +94,19 @@ export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
 
 /** Translates the storage lines of a host to the keys under `shared_data`, each at the place of its line. */
 function toStorageVolume(host: FeLines, release: string): BucketLines {
-  const all = storageConfLines(host).map(line => ({ line, setting: toSharedDataSetting(line, host, release) }));
-  const [location] = all.flatMap(({ line, setting }) =>
+  const translated = storageConfLines(host).map(line => ({ line, setting: toSharedDataSetting(line, host, release) }));
+  const [location] = translated.flatMap(({ line, setting }) =>
     setting?.parentKey === 'location' ? { value: setting.value, at: line.value.at } : [],
   );
-  const under = (key: 'properties' | 'secrets'): ConfLines =>
-    all.flatMap(({ line, setting }): ConfLines => {
+
+  const linesUnder = (key: 'properties' | 'secrets'): ConfLines =>
+    translated.flatMap(({ line, setting }): ConfLines => {
       if (setting?.parentKey !== key) return [];
       const { name, value } = setting;
       return [{ ...line, name, value: { kind: 'scalar', at: line.value.at, value, sourceText: value } }];
     });
-  return { location, properties: under('properties'), secrets: under('secrets') };
+
+  return { location, properties: linesUnder('properties'), secrets: linesUnder('secrets') };
 }
 
 /**
@@ -109,23 +117,32 @@ export function hintToMigrateToSharedData(host: FeLines, release: string): strin
   const volume = toStorageVolume(host, release);
   if (volume.location === undefined)
     return 'Describe the object storage under `shared_data`, with its `location`, at the top level.';
+
   const faults = checkStorageVolume(volume, isRelease(release) ? release : undefined);
   const lineOf = ({ at }: ClusterYamlFinding): ConfLine | undefined =>
     [...volume.properties, ...volume.secrets].find(({ key, value }) => at === key || at === value.at);
   const refused = new Set(faults.map(lineOf));
-  const under = (key: 'properties' | 'secrets'): Record<string, PlainYamlValue> => {
+
+  const acceptedUnder = (key: 'properties' | 'secrets'): Record<string, PlainYamlValue> => {
     const lines = volume[key]
       .filter(line => !refused.has(line))
       .map(({ name, value }) => [name, parseScalar(confValueText(value))]);
     return lines.length === 0 ? {} : { [key]: Object.fromEntries(lines) };
   };
-  const proposal = toInlineYaml({ location: volume.location.value, ...under('properties'), ...under('secrets') });
-  const unknown = storageConfLines(host).flatMap(line =>
+
+  const proposal = toInlineYaml({
+    location: volume.location.value,
+    ...acceptedUnder('properties'),
+    ...acceptedUnder('secrets'),
+  });
+
+  const unsupportedKeys = storageConfLines(host).flatMap(line =>
     toSharedDataSetting(line, host, release)?.parentKey === null ? `\`${line.name}\`` : [],
   );
+
   return [
     `Write \`shared_data: ${proposal}\` at the top level.`,
-    ...(unknown.length === 0 ? [] : [`A storage volume has no property for ${joinWithAnd(unknown)}.`]),
+    ...(unsupportedKeys.length === 0 ? [] : [`A storage volume has no property for ${joinWithAnd(unsupportedKeys)}.`]),
     ...faults.map(fault => {
       const name = lineOf(fault)?.name;
       return `${name === undefined ? 'Then fix this' : `Add a corrected \`${name}\``}: ${fault.message} ${fault.hint}`;
@@ -135,16 +152,17 @@ export function hintToMigrateToSharedData(host: FeLines, release: string): strin
 
 /** Warns of lines about object storage in a cluster that has none: its tables would silently be on BEs. */
 export function checkIgnoredObjectStorageConf(host: FeLines, release: string): ClusterYamlFinding[] {
-  const [first, ...others] = storageConfLines(host);
+  const [first, ...otherLines] = storageConfLines(host);
   // Do not warn if `run_mode` asks for shared data: the error about that line already covers the storage lines.
   if (first === undefined || setsSharedDataRunMode(host.fe_conf)) return [];
-  const lines = others.length === 0 ? 'describes' : `and ${plural(others.length, 'more line')} describe`;
+
+  const predicate = otherLines.length === 0 ? 'describes' : `and ${plural(otherLines.length, 'more line')} describe`;
   return [
     {
       code: 'W_CONF_KEY',
       at: first.key,
-      message: `\`${first.name}\` ${lines} object storage, but without \`shared_data\` the cluster keeps its tables on BEs.`,
-      hint: `If that is right, delete ${others.length === 0 ? 'the line' : 'these lines'}. If not: ${hintToMigrateToSharedData(host, release)}`,
+      message: `\`${first.name}\` ${predicate} object storage, but without \`shared_data\` the cluster keeps its tables on BEs.`,
+      hint: `If that is right, delete ${otherLines.length === 0 ? 'the line' : 'these lines'}. If not: ${hintToMigrateToSharedData(host, release)}`,
     },
   ];
 }
@@ -156,10 +174,11 @@ export function checkIgnoredObjectStorageConf(host: FeLines, release: string): C
 export const checkStorageSecrets = (host: FeLines, release: string): ClusterYamlFinding[] =>
   host.fe_conf.flatMap(line => {
     if (!isStorageKey(line.name) || !isSurelySecret(line)) return [];
+
     const setting = toSharedDataSetting(line, host, release);
-    const instead =
+    const alternative =
       setting?.parentKey === 'secrets'
         ? ` On object storage, \`shared_data.secrets\` takes \`${setting.name}: ${setting.value}\`.`
         : '';
-    return [plaintextSecretFinding(line.name, line.key, `Delete the line.${instead}`)];
+    return [plaintextSecretFinding(line.name, line.key, `Delete the line.${alternative}`)];
   });

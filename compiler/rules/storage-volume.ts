@@ -16,7 +16,7 @@ import {
 } from './bucket.ts';
 
 /** The first releases that know these kinds of storage (documentation of CREATE STORAGE VOLUME). */
-const SINCE: Readonly<Record<string, string>> = { adls2: '3.4.1', gs: '3.5.1' };
+const FIRST_RELEASE_BY_SCHEME: Readonly<Record<string, string>> = { adls2: '3.4.1', gs: '3.5.1' };
 
 /** Checks the keys under `shared_data`: those that cluster.yaml has, and those that a hint is about to propose. */
 export const checkStorageVolume = (shared: BucketLines, version: string | undefined): ClusterYamlFinding[] => [
@@ -25,18 +25,20 @@ export const checkStorageVolume = (shared: BucketLines, version: string | undefi
   ...checkEnabled(shared),
   ...checkVolumeProperties(shared, 'E_SHARED_DATA'),
   ...checkBucketSettings(shared, 'A storage volume'),
-  ...unknownProperties(shared, version),
+  ...refuseUnknownProperties(shared, version),
 ];
 
 function checkLocation(shared: BucketLines, version: string | undefined): ClusterYamlFinding[] {
   const { location } = shared;
   if (location === undefined) return [];
+
   const scheme = location.value.replace(/:.*/s, '');
-  const since = SINCE[scheme];
+  const since = FIRST_RELEASE_BY_SCHEME[scheme];
   if (since !== undefined && version !== undefined && !isAtLeast(version, since)) {
     const message = `StarRocks ${version} cannot store data at \`${scheme}://\`: that came with ${since}.`;
     return [{ code: 'E_SHARED_DATA', at: location.at, message, hint: 'Choose a newer release, or another storage.' }];
   }
+
   return scheme === 's3' ? checkBucket(location, shared) : [];
 }
 
@@ -46,6 +48,7 @@ function checkLocation(shared: BucketLines, version: string | undefined): Cluste
  */
 function checkFolders({ location }: BucketLines): ClusterYamlFinding[] {
   if (location === undefined || !hasDotOrEmptyPathSegment(location.value)) return [];
+
   const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
   return [{ code: 'W_SHARED_DATA', at: location.at, message: BAD_PATH_SEGMENT_MESSAGE, hint }];
 }
@@ -55,19 +58,18 @@ function checkFolders({ location }: BucketLines): ClusterYamlFinding[] {
  * while the cluster is being created.
  */
 function checkBucket(location: Located<string>, shared: BucketLines): ClusterYamlFinding[] {
-  const has = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
+  const hasProperty = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
     { code: 'E_SHARED_DATA', at: location.at, message, hint },
   ];
   if (!hasRegionOrEndpoint(shared)) return refuse(...NO_REGION_OR_ENDPOINT);
+
   const values = confLinesAsRecord(shared.properties);
   const isOn = (name: string): boolean =>
-    has(name) && normalizeValueOfKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
-  if (
-    hasS3Keys(shared) ||
-    ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'].some(isOn)
-  )
-    return [];
+    hasProperty(name) && normalizeValueOfKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
+  const otherLogins = ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'];
+  if (hasS3Keys(shared) || otherLogins.some(isOn)) return [];
+
   return refuse(
     'Nothing says how the cluster logs in to the bucket.',
     'Name the variables with its keys: `secrets: { aws.s3.access_key: S3_ACCESS_KEY, aws.s3.secret_key: S3_SECRET_KEY }`.',
@@ -78,8 +80,12 @@ function checkBucket(location: Located<string>, shared: BucketLines): ClusterYam
  * Refuses S3 properties that are not in `S3_VOLUME_PROPERTIES`, unless the release is newer than that list. For a
  * misspelt property, the more specific error of `checkBucketSettings` is shown instead.
  */
-function unknownProperties({ properties, secrets }: BucketLines, version: string | undefined): ClusterYamlFinding[] {
+function refuseUnknownProperties(
+  { properties, secrets }: BucketLines,
+  version: string | undefined,
+): ClusterYamlFinding[] {
   if (version === undefined || mayHaveMoreS3Properties(version)) return [];
+
   return [...properties, ...secrets]
     .filter(({ name }) => name.startsWith('aws.s3.') && !s3VolumePropertiesOf(version).includes(name))
     .map(({ name, key }) => ({
@@ -94,6 +100,7 @@ function unknownProperties({ properties, secrets }: BucketLines, version: string
 const checkEnabled = ({ properties }: BucketLines): ClusterYamlFinding[] =>
   properties.flatMap(({ name, value }): ClusterYamlFinding[] => {
     if (name !== 'enabled' || confValueText(value) === 'true') return [];
+
     const message = 'A cluster cannot use a storage volume that is not enabled.';
     return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
   });
@@ -111,6 +118,7 @@ export function checkVolumeProperties(bucket: BucketLines, code: 'E_SHARED_DATA'
   return [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): ClusterYamlFinding[] => {
     const refuse = (message: string, hint: string): ClusterYamlFinding[] => [{ code, at: key, message, hint }];
     if (values[name] === '') return [];
+
     if (name === 'aws.s3.session_token' && usesKeys)
       return refuse(
         `A storage volume does not keep \`${name}\`, so the nodes would get only the keys.`,

@@ -5,33 +5,35 @@ import { nearestMatch } from '../diagnostics/nearest.ts';
 import { addressKind, allAddressesValid, hasNoAddressRanges, isMachineAddress } from './addresses.ts';
 import { storageBackendsOfHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
 
-/** Checks that master_host is one of the hosts and has a follower, because an observer cannot found a cluster. */
+/** Checks that master_host is one of the hosts and has a follower, because an observer cannot bootstrap a cluster. */
 export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (master_host === undefined || !isMachineAddress(master_host.value) || hosts.length === 0) return [];
+
   const { value, at } = master_host;
   const host = hosts.find(({ address }) => address?.value === value);
   // `checkHostAddresses` already reports a mix of names, IPv4 and IPv6.
-  const isAlike = hosts.some(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
-  if (host === undefined && !(allAddressesValid(hosts) && isAlike)) return [];
+  const hasHostOfSameKind = hosts.some(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
+  if (host === undefined && !(allAddressesValid(hosts) && hasHostOfSameKind)) return [];
+
   if (host === undefined) {
-    const near = nearestMatch(
-      value,
-      hosts.flatMap(({ address }) => address?.value ?? []),
-    );
+    const addresses = hosts.flatMap(({ address }) => address?.value ?? []);
+    const nearest = nearestMatch(value, addresses);
     const fix =
-      near === undefined
+      nearest === undefined
         ? 'Write the address of one of the hosts, or add this one to `hosts`.'
-        : `Did you mean ${near}?`;
+        : `Did you mean ${nearest}?`;
     const hint = `${fix} If you are removing that machine, name any follower that stays: no node restarts for it.`;
     return [{ code: 'E_MASTER_HOST', at, message: `\`master_host\` is ${value}, which is not among the hosts.`, hint }];
   }
+
   if (host.fe === 'follower') return [];
-  const carries = host.fe === null ? 'has no FE' : 'has an observer, which does not vote';
+
+  const why = host.fe === null ? 'has no FE' : 'has an observer, which does not vote';
   return [
     {
       code: 'E_MASTER_HOST',
       at,
-      message: `\`master_host\` is ${value}, but that host ${carries}.`,
+      message: `\`master_host\` is ${value}, but that host ${why}.`,
       hint: 'Give it `fe: follower`, or name a host that has it.',
       related: [{ at: host.at, message: 'this host' }],
     },
@@ -43,9 +45,10 @@ export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): Clu
  * more than seven, because every change of the metadata waits for a majority.
  */
 export function checkFollowers({ hosts, hostsKeyAt }: UnvalidatedCluster): ClusterYamlFinding[] {
+  if (!hasNoAddressRanges(hosts)) return [];
+
   const followers = hosts.filter(({ fe }) => fe === 'follower').length;
   const findings: ClusterYamlFinding[] = [];
-  if (!hasNoAddressRanges(hosts)) return findings;
   if (followers > 0 && followers % 2 === 0) {
     findings.push({
       code: 'W_FOLLOWERS_EVEN',
@@ -73,15 +76,20 @@ export function checkFollowerLocations({ hosts }: UnvalidatedCluster): ClusterYa
   const followers = hosts.filter(({ fe }) => fe === 'follower');
   const locations = new Set(hosts.flatMap(({ labels }) => labels.location?.value ?? []));
   if (locations.size < 2 || !hasNoAddressRanges(hosts)) return [];
+
   return [...locations].flatMap((location): ClusterYamlFinding[] => {
-    const there = followers.flatMap(({ labels }) => (labels.location?.value === location ? labels.location : []));
-    const [, second] = there;
-    if (second === undefined || 2 * there.length < followers.length) return [];
+    const followerLabels = followers.flatMap(({ labels }) =>
+      labels.location?.value === location ? labels.location : [],
+    );
+    const [, second] = followerLabels;
+    const othersHaveQuorum = 2 * followerLabels.length < followers.length;
+    if (second === undefined || othersHaveQuorum) return [];
+
     return [
       {
         code: 'W_FOLLOWERS_LOCATION',
         at: second.at,
-        message: `${there.length} of ${followers.length} followers are in ${location}: if that location fails, the cluster has no quorum and stops.`,
+        message: `${followerLabels.length} of ${followers.length} followers are in ${location}: if that location fails, the cluster has no quorum and stops.`,
         hint: 'Spread the followers over three locations, with fewer than half in each. A machine with `be: none` suffices for the third.',
       },
     ];
@@ -98,11 +106,12 @@ export function checkReplication({
   default_replication_num,
   isSharedData,
 }: UnvalidatedCluster): ClusterYamlFinding[] {
-  if (isSharedData) return [];
+  if (isSharedData || hosts.length === 0 || !hasNoAddressRanges(hosts)) return [];
+
   const { value, at } = default_replication_num;
   const backends = hosts.reduce((sum, host) => sum + storageBackendsOfHost(host).length, 0);
   const machines = hosts.filter(host => storageBackendsOfHost(host).length > 0).length;
-  if (hosts.length === 0 || !hasNoAddressRanges(hosts)) return [];
+
   if (backends === 0) {
     return [
       {
@@ -113,6 +122,7 @@ export function checkReplication({
       },
     ];
   }
+
   if (value > backends) {
     return [
       {
@@ -123,7 +133,9 @@ export function checkReplication({
       },
     ];
   }
+
   if (value <= machines) return [];
+
   // StarRocks puts the replicas of a tablet on different machines, even if a machine has several BEs.
   return [
     {
@@ -142,9 +154,11 @@ export function checkMaxUnavailable({
   hosts,
 }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (max_unavailable === undefined) return [];
+
   const locations = hosts.flatMap(host => storageBackendsOfHost(host).map(() => host.labels.location?.value ?? null));
   const count = countOfBackends(max_unavailable.value, locations.length);
   if (!lacksLabelsForWaves(count, default_replication_num.value, locations)) return [];
+
   return [
     {
       code: 'W_MAX_UNAVAILABLE',
@@ -157,10 +171,10 @@ export function checkMaxUnavailable({
 
 /** Refuses a host that runs no service, and reports settings for a BE that the host does not have. */
 export function checkServices({ hosts, monitoring, clients, shared_data }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const beside = new Set([monitoring?.host, ...(clients?.hosts ?? [])].map(host => host?.value));
+  const toolHosts = new Set([monitoring?.host, ...(clients?.hosts ?? [])].map(host => host?.value));
   return hosts.flatMap(host => [
-    ...surplusInstances(host),
-    ...(beside.has(host.address?.value) ? [] : checkHasService(host)),
+    ...refuseSurplusInstances(host),
+    ...(toolHosts.has(host.address?.value) ? [] : checkHasService(host)),
     // If the file has `shared_data`, `checkSharedData` already refuses BE ports.
     ...(shared_data === undefined ? checkPortsWithoutBe(host) : []),
   ]);
@@ -168,14 +182,16 @@ export function checkServices({ hosts, monitoring, clients, shared_data }: Unval
 
 function checkPortsWithoutBe(host: UnvalidatedHost): ClusterYamlFinding[] {
   if (host.ports === undefined || storageBackendsOfHost(host).length > 0) return [];
+
   const message = `\`ports\` has no effect: ${host.address?.value ?? 'this host'} has no BE.`;
   const hint = host.be.length > 0 ? 'Write the ports of the compute node under `cn.ports`.' : 'Delete the line.';
   return [{ code: 'W_PORTS', at: host.ports, message, hint }];
 }
 
-function surplusInstances(host: UnvalidatedHost): ClusterYamlFinding[] {
+function refuseSurplusInstances(host: UnvalidatedHost): ClusterYamlFinding[] {
   const { surplusInstanceAt } = host;
   if (surplusInstanceAt === undefined) return [];
+
   const count = storageBackendsOfHost(host).length;
   const message = `\`instances\` has an entry for BE ${count}, but \`count\` is ${count}, and the first BE is BE 0.`;
   return [{ code: 'E_BE_INSTANCES', at: surplusInstanceAt, message, hint: 'Raise `count`, or delete the entry.' }];
@@ -183,19 +199,33 @@ function surplusInstances(host: UnvalidatedHost): ClusterYamlFinding[] {
 
 function checkHasService({ fe, be, at, address }: UnvalidatedHost): ClusterYamlFinding[] {
   if (fe !== null || be.length > 0) return [];
+
   const message = `${address?.value ?? 'This host'} has no FE, no BE and no compute node.`;
   return [{ code: 'E_NO_SERVICE', at, message, hint: 'Give it one of them, or delete the entry.' }];
 }
 
 /** The codes of findings that depend on counting machines or adding up memory. */
 const CLUSTER_WIDE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCode>([
-  ...(['E_REPLICATION', 'W_REPLICATION_HOSTS', 'E_NO_BE', 'W_MAX_UNAVAILABLE'] as const),
-  ...(['W_FOLLOWERS_EVEN', 'W_FOLLOWERS_MANY', 'W_FOLLOWERS_LOCATION', 'E_MEMORY', 'W_MEMORY_SHARED'] as const),
+  'E_REPLICATION',
+  'W_REPLICATION_HOSTS',
+  'E_NO_BE',
+  'W_MAX_UNAVAILABLE',
+  'W_FOLLOWERS_EVEN',
+  'W_FOLLOWERS_MANY',
+  'W_FOLLOWERS_LOCATION',
+  'E_MEMORY',
+  'W_MEMORY_SHARED',
 ]);
 
 /** The codes of errors that mean that the compiler could not understand a line. */
 const UNREADABLE_LINE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCode>([
-  ...(['E_YAML_SYNTAX', 'E_UNKNOWN_KEY', 'E_MISSING_KEY', 'E_TYPE', 'E_VALUE', 'E_FORMAT', 'E_ADDRESS'] as const),
+  'E_YAML_SYNTAX',
+  'E_UNKNOWN_KEY',
+  'E_MISSING_KEY',
+  'E_TYPE',
+  'E_VALUE',
+  'E_FORMAT',
+  'E_ADDRESS',
 ]);
 
 /**

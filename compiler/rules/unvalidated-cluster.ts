@@ -107,13 +107,11 @@ export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
   const monitoring = childNode(root, 'monitoring');
   const clients = childNode(root, 'clients');
   const defaults = childNode(root, 'defaults');
-  const isSharedData =
-    shared !== undefined ||
-    [defaults, ...listItems(childNode(root, 'hosts'))].some(node => {
-      const conf = childNode(node, 'fe_conf');
-      return conf !== undefined && setsSharedDataRunMode(confLinesOf([conf]));
-    });
+
+  const hostEntries = listItems(childNode(root, 'hosts'));
+  const isSharedData = shared !== undefined || [defaults, ...hostEntries].some(hasSharedDataRunMode);
   const hostsKey = (root.kind === 'map' ? root.entries.get('hosts')?.key : undefined) ?? FILE_START;
+
   return {
     ...values,
     root,
@@ -130,18 +128,26 @@ export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
     clients: clients && readSettings(topLevelSchemas.clients, [clients]),
     fe_ports: readSettings(FE_PORTS_SCHEMA, [childNode(defaults, 'ports')]),
     hostsKeyAt: hostsKey,
-    hosts: hostsOf(listItems(childNode(root, 'hosts')), defaults, isSharedData),
+    hosts: hostsOf(hostEntries, defaults, isSharedData),
   };
+}
+
+/** Whether `defaults`, or an entry of `hosts`, asks for shared data in its `fe_conf`. */
+function hasSharedDataRunMode(settings: YamlNode | undefined): boolean {
+  const conf = childNode(settings, 'fe_conf');
+  return conf !== undefined && setsSharedDataRunMode(confLinesOf([conf]));
 }
 
 /** Reads the hosts. Most entries are a bare address, so `defaults` is read only once for all of those. */
 function hostsOf(entries: readonly YamlNode[], defaults: YamlNode | undefined, isShared: boolean): UnvalidatedHost[] {
-  let plain: UnvalidatedHost | undefined;
+  let defaultHost: UnvalidatedHost | undefined;
+
   return entries.map(entry => {
     const address = textValue(entry);
     if (address === undefined) return hostOf(entry, defaults, isShared);
-    plain ??= hostOf(entry, defaults, isShared);
-    return withAddress(plain, address);
+
+    defaultHost ??= hostOf(entry, defaults, isShared);
+    return withAddress(defaultHost, address);
   });
 }
 
@@ -151,8 +157,9 @@ function hostsOf(entries: readonly YamlNode[], defaults: YamlNode | undefined, i
  */
 function withAddress(host: UnvalidatedHost, address: Located<string>): UnvalidatedHost {
   const { at } = address;
-  const moved = <T extends { readonly at: Span }>(one: T): T => (one.at === host.at ? { ...one, at } : one);
-  return { ...host, at, address, deploy_dir: moved(host.deploy_dir), be: host.be.map(moved) };
+  const relocate = <T extends { readonly at: Span }>(located: T): T =>
+    located.at === host.at ? { ...located, at } : located;
+  return { ...host, at, address, deploy_dir: relocate(host.deploy_dir), be: host.be.map(relocate) };
 }
 
 /**
@@ -160,16 +167,21 @@ function withAddress(host: UnvalidatedHost, address: Located<string>): Unvalidat
  * @param isShared true on object storage, where hosts get compute nodes instead of BEs
  */
 function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boolean): UnvalidatedHost {
-  const described = entry.kind === 'map' ? [entry] : [];
-  const own = readSettings(HOST_ONLY_SCHEMA, described);
-  const values = readSettings(schemaDefinitions.defaults, [...described, defaults]);
+  const hostMappings = entry.kind === 'map' ? [entry] : [];
+  const own = readSettings(HOST_ONLY_SCHEMA, hostMappings);
+  const values = readSettings(schemaDefinitions.defaults, [...hostMappings, defaults]);
   const address = textValue(entry) ?? own.address;
   const at = address?.at ?? entry.at;
-  const both = (key: keyof typeof values): YamlNodesByPriority => [childNode(entry, key), childNode(defaults, key)];
-  const conf = both('be_conf');
+
+  const ofHostAndDefaults = (key: keyof typeof values): YamlNodesByPriority => [
+    childNode(entry, key),
+    childNode(defaults, key),
+  ];
+  const conf = ofHostAndDefaults('be_conf');
   const bes = isShared
     ? { be: [], be_conf: values.be_conf, surplusInstanceAt: undefined }
-    : instancesOf(both('be'), { ports: both('ports'), conf, at });
+    : instancesOf(ofHostAndDefaults('be'), { ports: ofHostAndDefaults('ports'), conf, at });
+
   return {
     ...values,
     ...own,
@@ -179,7 +191,7 @@ function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boole
     fe: roleOf(values.fe?.value),
     deploy_dir: values.deploy_dir ?? { value: schemaDefinitions.deploy_dir.default, at },
     ports: childNode(entry, 'ports')?.at,
-    ...withComputeNode(bes, both('cn'), { conf, at, hasCnByDefault: isShared }),
+    ...withComputeNode(bes, ofHostAndDefaults('cn'), { conf, at, hasCnByDefault: isShared }),
   };
 }
 
@@ -192,64 +204,68 @@ type Bes = Pick<UnvalidatedHost, 'be' | 'be_conf' | 'surplusInstanceAt'>;
 
 /**
  * Reads the BE instances of a host.
- * @param of.conf the lines for all BEs of the host
+ * @param conf the `be_conf` mappings that apply to all BEs of the host
  */
 function instancesOf(
   be: YamlNodesByPriority,
   { ports, conf, at }: { ports: YamlNodesByPriority; conf: YamlNodesByPriority; at: Span },
 ): Bes {
-  const shared = confLinesOf(conf);
+  const sharedLines = confLinesOf(conf);
   // `none` at the host replaces the default, but a mapping at the host is merged with it.
   if (textValue(highestPriorityYamlNode(be))?.value === 'none')
-    return { be: [], be_conf: shared, surplusInstanceAt: undefined };
-  const all = mergeMappings(be);
-  const own = listItems(childNode(all, 'instances'));
-  const { count: described } = schemaDefinitions.be.properties;
-  const written = readSettings(described, [childNode(all, 'count')]);
-  const count = Math.min(Math.max(written?.value ?? own.length, 1), described.maximum);
+    return { be: [], be_conf: sharedLines, surplusInstanceAt: undefined };
+
+  const beSettings = mergeMappings(be);
+  const instanceNodes = listItems(childNode(beSettings, 'instances'));
+  const { count: countSchema } = schemaDefinitions.be.properties;
+  const written = readSettings(countSchema, [childNode(beSettings, 'count')]);
+  const count = Math.min(Math.max(written?.value ?? instanceNodes.length, 1), countSchema.maximum);
+
   const instances = Array.from({ length: count }, (_, index): UnvalidatedBe => {
-    const instance = own[index];
-    const { storage, ...values } = readSettings(BE_SCHEMA, [mergeMappings([instance, all])]);
+    const instance = instanceNodes[index];
+    const { storage, ...values } = readSettings(BE_SCHEMA, [mergeMappings([instance, beSettings])]);
     const lines = childNode(instance, 'be_conf');
     return {
       ...values,
       index,
-      at: instance?.at ?? childNode(all, 'count')?.at ?? at,
+      at: instance?.at ?? childNode(beSettings, 'count')?.at ?? at,
       ports: readSettings(schemaDefinitions.ports, [childNode(instance, 'ports'), ...(index === 0 ? ports : [])]),
-      conf: lines === undefined ? shared : confLinesOf([lines, ...conf]),
+      conf: lines === undefined ? sharedLines : confLinesOf([lines, ...conf]),
       storage: storage.flatMap(({ path, ...folder }) => (path === undefined ? [] : { ...folder, path })),
     };
   });
-  const ofInstances = own.flatMap(instance => confLinesOf([childNode(instance, 'be_conf')]));
-  return { be: instances, be_conf: [...shared, ...ofInstances], surplusInstanceAt: own[count]?.at };
+
+  const instanceLines = instanceNodes.flatMap(instance => confLinesOf([childNode(instance, 'be_conf')]));
+  return { be: instances, be_conf: [...sharedLines, ...instanceLines], surplusInstanceAt: instanceNodes[count]?.at };
 }
 
 /** Adds the compute node of the host, if it has one. The lines of `be_conf` hold for it too. */
 function withComputeNode(
   bes: Bes,
   cn: YamlNodesByPriority,
-  of: { conf: YamlNodesByPriority; at: Span; hasCnByDefault: boolean },
+  { conf, at, hasCnByDefault }: { conf: YamlNodesByPriority; at: Span; hasCnByDefault: boolean },
 ): Bes {
   const chosen = highestPriorityYamlNode(cn);
-  if (
-    chosen === undefined
-      ? !of.hasCnByDefault
-      : booleanValue(chosen)?.value === false || textValue(chosen)?.value === 'none'
-  )
-    return bes;
+  const isSwitchedOff =
+    chosen !== undefined && (booleanValue(chosen)?.value === false || textValue(chosen)?.value === 'none');
+  const hasComputeNode = chosen === undefined ? hasCnByDefault : !isSwitchedOff;
+  if (!hasComputeNode) return bes;
+
   // A mapping at the host is merged with the one in `defaults`.
-  const all = mergeMappings(cn);
-  const { cache, be_conf, mem_limit, ports } = readSettings(schemaDefinitions.cn, [all]);
+  const cnSettings = mergeMappings(cn);
+  const { cache, be_conf, mem_limit, ports } = readSettings(schemaDefinitions.cn, [cnSettings]);
+
   const node: UnvalidatedBe = {
     index: 'cn',
-    at: chosen === undefined || chosen.at.start === chosen.at.end ? of.at : chosen.at,
+    at: chosen === undefined || chosen.at.start === chosen.at.end ? at : chosen.at,
     ports,
     mem_limit,
     cpuset: undefined,
     memory_nodes: undefined,
-    conf: confLinesOf([childNode(all, 'be_conf'), ...of.conf]),
+    conf: confLinesOf([childNode(cnSettings, 'be_conf'), ...conf]),
     storage: cache.flatMap(path => (path === undefined ? [] : { path })),
   };
+
   return { ...bes, be: [...bes.be, node], be_conf: [...bes.be_conf, ...be_conf] };
 }
 
@@ -265,13 +281,16 @@ export function checkEachHost(
   const entries = listItems(childNode(root, 'hosts'));
   const findings: ClusterYamlFinding[] = [];
   let defaultsPass = false;
+
   for (const [position, host] of hosts.entries()) {
     const hasOnlyDefaults = entries[position]?.kind === 'scalar';
     if (hasOnlyDefaults && defaultsPass) continue;
-    const found = check(host);
-    if (hasOnlyDefaults) defaultsPass = found.length === 0;
-    for (const finding of found) findings.push(finding);
+
+    const hostFindings = check(host);
+    if (hasOnlyDefaults) defaultsPass = hostFindings.length === 0;
+    for (const finding of hostFindings) findings.push(finding);
   }
+
   return findings;
 }
 

@@ -4,10 +4,10 @@ import type { Span, YamlNode } from '../source/node.ts';
 import { whyConfKeyIsForbidden } from './conf.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
-const dangerous = /[\p{Cc}$`"'\\]/u;
+const REFUSED_BY_DEFAULT = /[\p{Cc}$`"'\\]/u;
 
 /** Whether the text has only characters that are allowed under every key. */
-export const hasOnlySafeCharacters = (text: string): boolean => !dangerous.test(text);
+export const hasOnlySafeCharacters = (text: string): boolean => !REFUSED_BY_DEFAULT.test(text);
 
 /**
  * Matches the characters that are refused in conf values. `${STARROCKS_HOME}` is allowed, because StarRocks fills it in
@@ -42,7 +42,7 @@ const RELAXED_KEYS: ReadonlyMap<string, RegExp> = new Map([
   ...EMBEDDED_FILE_KEYS.map(key => [key, /(?![\n\t])\p{Cc}/u] as const),
 ]);
 
-const names: Readonly<Record<string, string>> = {
+const CHARACTER_NAMES: Readonly<Record<string, string>> = {
   '\n': 'a line break',
   '\r': 'a line break',
   '\t': 'a tab',
@@ -56,16 +56,17 @@ const names: Readonly<Record<string, string>> = {
  */
 export function checkValueCharacters({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
   const findings: ClusterYamlFinding[] = [];
-  visit(root, dangerous, (value, at, refused) => {
+  visitTexts(root, REFUSED_BY_DEFAULT, (value, at, refused) => {
     const match = refused.exec(value);
-    if (match !== null) findings.push(refuse(match[0].charAt(0), at));
+    if (match !== null) findings.push(characterError(match[0].charAt(0), at));
   });
   return findings;
 }
 
-function refuse(character: string, at: Span): ClusterYamlFinding {
-  const name =
-    names[character] ?? (character < ' ' || character > '~' ? 'a control character' : `the character ${character}`);
+function characterError(character: string, at: Span): ClusterYamlFinding {
+  const isControl = character < ' ' || character > '~';
+  const name = CHARACTER_NAMES[character] ?? (isControl ? 'a control character' : `the character ${character}`);
+
   return {
     code: 'E_CHARACTER',
     at,
@@ -74,20 +75,24 @@ function refuse(character: string, at: Span): ClusterYamlFinding {
   };
 }
 
-function visit(
+/** Calls `onText` for each key and each text value, with the pattern of the characters that are refused there. */
+function visitTexts(
   node: YamlNode,
   refused: RegExp,
-  see: (value: string, at: Span, refused: RegExp) => void,
+  onText: (value: string, at: Span, refused: RegExp) => void,
   parentKey = '',
 ): void {
-  if (node.kind === 'scalar' && typeof node.value === 'string') see(node.value, node.at, refused);
-  if (node.kind === 'list') for (const item of node.items) visit(item, refused, see);
+  if (node.kind === 'scalar' && typeof node.value === 'string') onText(node.value, node.at, refused);
+  if (node.kind === 'list') for (const item of node.items) visitTexts(item, refused, onText);
   if (node.kind === 'map') {
     for (const [key, entry] of node.entries) {
-      see(key, entry.key, refused);
+      onText(key, entry.key, refused);
+
       // A conf line that is refused as a whole needs no second error.
       if (refused === REFUSED_IN_CONF && whyConfKeyIsForbidden(key, '') !== undefined) continue;
-      visit(entry.value, RELAXED_KEYS.get(`${parentKey}.${key}`) ?? RELAXED_KEYS.get(key) ?? refused, see, key);
+
+      const refusedInValue = RELAXED_KEYS.get(`${parentKey}.${key}`) ?? RELAXED_KEYS.get(key) ?? refused;
+      visitTexts(entry.value, refusedInValue, onText, key);
     }
   }
 }

@@ -25,8 +25,10 @@ export const checkVariableValues = ({ variables }: UnvalidatedCluster): ClusterY
       const hint = 'Write each variable directly below `variables`, as `name: value`.';
       return [{ code: 'E_TYPE', at: value.at, message: `\`${name}\` has a mapping in place of a value.`, hint }];
     }
+
     // The schema reports a missing value and a list.
     if (value.kind !== 'scalar' || value.value === null) return [];
+
     const { problem } = readVariableValue(name, confValueText(value));
     if (problem !== undefined) return [{ code: 'E_TYPE', at: value.at, ...problem }];
     return name === 'sql_mode' ? warnOfUnknownMode(value) : [];
@@ -36,14 +38,16 @@ function warnOfUnknownMode(value: ScalarNode): ClusterYamlFinding[] {
   const modes = confValueText(value).match(/\w+/g) ?? [];
   const unknown = modes.find(mode => !SQL_MODES.includes(mode.toUpperCase()));
   if (unknown === undefined) return [];
-  const near = nearestMatch(unknown, SQL_MODES, 2);
-  const hint = near === undefined ? 'The deploy fails unless your release has it.' : `Its name is ${near}.`;
+
+  const nearest = nearestMatch(unknown, SQL_MODES, 2);
+  const hint = nearest === undefined ? 'The deploy fails unless your release has it.' : `Its name is ${nearest}.`;
   return [{ code: 'W_VARIABLE', at: value.at, message: `\`sql_mode\` has the unknown mode \`${unknown}\`.`, hint }];
 }
 
 function checkListOfModes({ items, at }: ListNode): ClusterYamlFinding[] {
   const modes = items.map(confValueText);
   if (!modes.every(mode => /^\w+$/.test(mode))) return [];
+
   return [{ code: 'E_TYPE', at, message: '`sql_mode` is one text, not a list.', hint: `Write \`"${modes.join()}"\`.` }];
 }
 
@@ -75,28 +79,38 @@ const UNIT_TEXTS = { seconds: ' of seconds', ms: ' of milliseconds', bytes: ' of
 export function readVariableValue(name: string, text: string): ConfValueCheckResult {
   const kind = variableKind(name);
   if (kind === 'text') return {};
+
   const refuse = (why: string, hint: string) => ({ problem: { message: `\`${name}\` ${why}.`, hint } });
   if (/^default;?$/i.test(text) && !takesWordDefault(name))
     return refuse('has the word `DEFAULT` as its value', "Delete the line: a deploy then sets StarRocks' default.");
   if (text.length > MAX_CONF_VALUE_LENGTH)
     return refuse('is too long', `Write ${TAKEN_AS_WRITTEN[kind].validValuesText}.`);
+
   // Half of the world reads `14,400` as a fraction.
   const clean = kind !== 'words' && /\d,\d/.test(text) ? undefined : cleanValue(name, kind, text);
   const words = UNCHECKED_VARIABLE_WORDS.get(name);
   if (words !== undefined && !words.includes(clean?.toLowerCase() ?? ''))
     return refuse(`cannot be \`${text.slice(0, 60)}\``, `Write one of ${words.map(word => `\`${word}\``).join(', ')}.`);
+
   if (clean !== undefined) {
     const range = violatedRange(name, Number(clean));
     if (range !== undefined) return refuse(`is ${clean}, but must be ${range}`, `Write a number that is ${range}.`);
     return clean === text ? {} : { correctedText: clean };
   }
-  if (/[,;] *[\w ]+=/.test(text))
+
+  const hasSecondAssignment = /[,;] *[\w ]+=/.test(text);
+  if (hasSecondAssignment)
     return refuse('has another variable after its value', 'Give each variable a line of its own.');
+
   const unit = variableUnit(name);
-  const what = `${TAKEN_AS_WRITTEN[kind].validValuesText}${unit === undefined ? '' : UNIT_TEXTS[unit]}`;
-  const meant = cleanValue(name, kind, text.replace(/\s(--|\/\/|\/\*).*/s, ''));
-  const isUsable = meant !== undefined && meant !== '' && violatedRange(name, Number(meant)) === undefined;
-  return refuse(`is ${what}, not \`${text.slice(0, 60)}\``, isUsable ? `Write \`${meant}\`.` : `Write ${what}.`);
+  const expected = `${TAKEN_AS_WRITTEN[kind].validValuesText}${unit === undefined ? '' : UNIT_TEXTS[unit]}`;
+  const withoutComment = cleanValue(name, kind, text.replace(/\s(--|\/\/|\/\*).*/s, ''));
+  const isUsable =
+    withoutComment !== undefined && withoutComment !== '' && violatedRange(name, Number(withoutComment)) === undefined;
+  return refuse(
+    `is ${expected}, not \`${text.slice(0, 60)}\``,
+    isUsable ? `Write \`${withoutComment}\`.` : `Write ${expected}.`,
+  );
 }
 
 function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: string): string | undefined {
@@ -106,8 +120,10 @@ function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: 
   if (kind === 'zone') return ZONES_WITHOUT_REGION.find(zone => zone.toLowerCase() === text.toLowerCase());
   if (kind === 'time') return /[a-z]/i.test(text) ? normalizeValueOfKind('seconds', text)?.concat('s') : undefined;
   if (kind === 'truth') return normalizeValueOfKind('truth', text);
+
   const unit = variableUnit(name);
   if (unit !== 'share') return plainNumberForKey(text, kind, unit === undefined ? name : `_${unit}`);
+
   const percent = plainNumberForKey(/%|percent/i.test(text) ? text : '', kind, '_percent');
   // Move the point by an exponent, because 0.7 / 100 is not exact.
   return percent === undefined ? undefined : String(Number(`${percent}e-2`));
@@ -115,8 +131,10 @@ function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: 
 
 /** Returns the range that a number is outside of, such as `from 1 to 259200`. */
 function violatedRange(name: string, value: number): string | undefined {
-  const [least, most] = VARIABLE_RANGES.get(name) ?? [-Infinity, Infinity];
-  if (value < least || value > most) return most === Infinity ? `at least ${least}` : `from ${least} to ${most}`;
+  const [minimum, maximum] = VARIABLE_RANGES.get(name) ?? [-Infinity, Infinity];
+  if (value < minimum || value > maximum)
+    return maximum === Infinity ? `at least ${minimum}` : `from ${minimum} to ${maximum}`;
+
   // StarRocks takes 8 for eight bytes, and then fails every query.
   if (name.endsWith('_mem_limit') && value > 0 && value < 1024 && variableUnit(name) === 'bytes')
     return 'in bytes or with a unit, such as 8G';
