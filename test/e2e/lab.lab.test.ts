@@ -223,7 +223,7 @@ describeInLab('the shutdown of a test lab', () => {
   });
 
   it('happens when the process that started the lab is killed, and the next lab removes the leftovers', async () => {
-    const child = spawn(process.execPath, ['compiler/run.mjs', 'test/lab/hold-lab.ts'], {
+    const child = spawn(process.execPath, ['compiler/run.mjs', 'test/lab/hanging-lab.ts', '/dev/null', '--docker'], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     const subnet = await new Promise<string>((resolve, reject) => {
