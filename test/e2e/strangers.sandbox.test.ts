@@ -40,12 +40,12 @@ const run = (mode: RunInput['mode'], input: Partial<RunInput> = {}): Promise<Run
   project.run(mode, { starrocksPassword: PASSWORD, reason: 'a test', ...input });
 
 /** The fourth machine carries an observer. */
-function declare(names: readonly number[], version = RECOMMENDED_RELEASE, last = ''): void {
-  const entry = (one: SandboxHost) =>
-    `, labels: { location: "rack:r1" }${one.address === address(3) ? `, fe: observer${last}` : ''}`;
-  const text = sandbox.clusterYaml('', entry, names.map(host));
+function declare(indexes: readonly number[], version = RECOMMENDED_RELEASE, fourthMachineKeys = ''): void {
+  const entry = (machine: SandboxHost) =>
+    `, labels: { location: "rack:r1" }${machine.address === address(3) ? `, fe: observer${fourthMachineKeys}` : ''}`;
+  const text = sandbox.clusterYaml('', entry, indexes.map(host));
   project.compile(withStarrocks(text, { version, password: true }));
-  project.commit(`hosts ${names.join(', ')}`);
+  project.commit(`hosts ${indexes.join(', ')}`);
 }
 
 async function sql(statement: string): Promise<void> {
@@ -77,14 +77,16 @@ async function startUndeclared(index: number): Promise<void> {
   await compose(index, folder);
 }
 
-const told = (all: readonly DriftRow[], where: string): string[] =>
-  all.filter(one => one.place === where).map(one => one.description);
+const descriptionsAt = (rows: readonly DriftRow[], place: string): string[] =>
+  rows.filter(row => row.place === place).map(row => row.description);
 
 const containers = (): string[] =>
-  sandbox.hosts.flatMap(one => one.engine.containers.map(c => `${one.address} ${c.id} ${c.startedAt} ${c.status}`));
+  sandbox.hosts.flatMap(({ address, engine }) =>
+    engine.containers.map(({ id, startedAt, status }) => `${address} ${id} ${startedAt} ${status}`),
+  );
 
 /** Lists containers, and every file of a deploy with its time, but not the files that StarRocks writes. */
-function machines(): string[] {
+function containersAndFiles(): string[] {
   const files = sandbox.hosts.slice(0, 3).flatMap(({ deployDir }) =>
     readdirSync(deployDir, { recursive: true, encoding: 'utf8' })
       .filter(name => !/^(data|log)(\/|$)/.test(name))
@@ -95,16 +97,16 @@ function machines(): string[] {
 }
 
 /** Runs drift, and proves that it changed nothing. */
-async function look(): Promise<RunReport> {
-  const before = machines();
+async function readOnlyDrift(): Promise<RunReport> {
+  const before = containersAndFiles();
   const report = await run('drift');
-  expect(machines()).toEqual(before);
+  expect(containersAndFiles()).toEqual(before);
   return report;
 }
 
 describe('the `look` command', () => {
   /** A person who has no cluster.yaml: an address, a password, and an SSH key. */
-  const looked = (more: Partial<LookOptions> = {}) =>
+  const look = (more: Partial<LookOptions> = {}) =>
     inspectCluster(address(1), {
       user: 'root',
       ssh: true,
@@ -117,7 +119,7 @@ describe('the `look` command', () => {
 
   beforeAll(() => {
     process.env['STARROCKS_PASSWORD'] = PASSWORD;
-    const lines = sandbox.hosts.map(one => `[${one.address}]:${one.sshPort} ${one.hostKey.trim()}\n`);
+    const lines = sandbox.hosts.map(({ address, sshPort, hostKey }) => `[${address}]:${sshPort} ${hostKey.trim()}\n`);
     writeFileSync(join(project.folder, 'known_hosts'), lines.join(''));
   });
   afterAll(() => {
@@ -125,44 +127,47 @@ describe('the `look` command', () => {
   });
 
   it("reports members, machines and settings from one FE's address and SSH, and changes nothing", async () => {
-    const before = machines();
-    const { cluster, machines: seen } = await looked();
+    const before = containersAndFiles();
+    const { cluster, machines: seen } = await look();
     const { machines: states, findings, unseen } = assessCluster(cluster, seen);
-    expect(states.map(one => [one.address, one.fe !== null, one.nodes?.alive])).toEqual(
+    expect(states.map(state => [state.address, state.fe !== null, state.nodes?.alive])).toEqual(
       [0, 1, 2].map(index => [address(index), true, 1]),
     );
-    const [one] = Object.values(seen);
-    const hidden = one?.known && one.value.ranAsRoot ? [] : ['only root sees them, and sudo asks for a password'];
+    const [machine] = Object.values(seen);
+    const hidden =
+      machine?.known && machine.value.ranAsRoot ? [] : ['only root sees them, and sudo asks for a password'];
     expect([...new Set(unseen.map(({ why }) => why))]).toEqual(hidden);
     // One real machine plays all hosts, so nothing of its kernel differs.
     expect(findings.filter(({ code }) => /differ|settings|down|replica/.test(code))).toEqual([]);
-    expect(one?.known && one.value.nodes.map(({ kind, container }) => [kind, container?.image]).sort()).toEqual([
-      ['be', `starrocks/be-ubuntu:${RECOMMENDED_RELEASE}`],
-      ['fe', `starrocks/fe-ubuntu:${RECOMMENDED_RELEASE}`],
-    ]);
-    expect(machines()).toEqual(before);
+    expect(machine?.known && machine.value.nodes.map(({ kind, container }) => [kind, container?.image]).sort()).toEqual(
+      [
+        ['be', `starrocks/be-ubuntu:${RECOMMENDED_RELEASE}`],
+        ['fe', `starrocks/fe-ubuntu:${RECOMMENDED_RELEASE}`],
+      ],
+    );
+    expect(containersAndFiles()).toEqual(before);
   });
 
   it('is useful without SSH, and says what it could not see', async () => {
-    const { cluster, machines: none } = await looked({ ssh: false });
+    const { cluster, machines: none } = await look({ ssh: false });
     expect(assessCluster(cluster, none).machines).toHaveLength(3);
-    const { machines: refused } = await looked({ sshUser: 'root', knownHosts: 'missing' });
+    const { machines: refused } = await look({ sshUser: 'root', knownHosts: 'missing' });
     expect(assessCluster(cluster, refused).unseen).toEqual([
       { what: expect.stringContaining('the machines themselves'), why: expect.stringContaining('not in known_hosts') },
     ]);
   });
 });
 
-const ofBackends = async (column: string) =>
+const backendColumn = async (column: string) =>
   (await query(address(0), 'SHOW BACKENDS', { password: PASSWORD, limitMs: 10_000 })).map(row => row[column]);
 
 describe('drift', () => {
-  let before: string;
+  let earlierIssue: string;
 
   it('finds no difference in a cluster that was just deployed', async () => {
     // The stand-in has a table from the start, and copies its replicas to the BEs that came up later.
-    await expect.poll(() => ofBackends('TabletNum'), { timeout: 60_000 }).toEqual(['30', '30', '30']);
-    const report = await look();
+    await expect.poll(() => backendColumn('TabletNum'), { timeout: 60_000 }).toEqual(['30', '30', '30']);
+    const report = await readOnlyDrift();
     expect([report.outcome, driftRows(report)]).toEqual(['converged', []]);
   });
 
@@ -171,33 +176,35 @@ describe('drift', () => {
     await sql(`ALTER SYSTEM ADD OBSERVER "${address(3)}:9010"`);
     await sql(`ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:elsewhere")`);
     await startUndeclared(1);
-    const report = await look();
-    const all = driftRows(report);
+    const report = await readOnlyDrift();
+    const rows = driftRows(report);
     expect(report.outcome).toBe('differs');
-    expect(told(all, `${address(3)}:9050`)).toEqual([
+    expect(descriptionsAt(rows, `${address(3)}:9050`)).toEqual([
       expect.stringMatching(/^stranger: This BE is in the cluster \(not alive\), but not in cluster\.yaml\. Add it/),
     ]);
-    expect(told(all, `${address(3)}:9010`)).toEqual([
+    expect(descriptionsAt(rows, `${address(3)}:9010`)).toEqual([
       expect.stringMatching(/^stranger: This FE is in the cluster \(not alive\), but not in cluster\.yaml\. Add its/),
     ]);
-    expect(told(all, `${address(0)}/starrocks-be`)).toEqual([
+    expect(descriptionsAt(rows, `${address(0)}/starrocks-be`)).toEqual([
       'wrong-location: expected rack:r1, found rack:elsewhere. Deploy again: it sets the label.',
     ]);
-    expect(told(all, address(1))).toEqual([
+    expect(descriptionsAt(rows, address(1))).toEqual([
       `starrocks-be-7 exists on ${address(1)}, but it is neither in cluster.yaml nor in its git history.`,
     ]);
-    before = driftIssue(report, null, '2026-01-01T00:00:00.000Z')?.body ?? '';
-    expect(before).toContain(`| ${address(3)}:9050 | stranger: `);
+    earlierIssue = driftIssue(report, null, '2026-01-01T00:00:00.000Z')?.body ?? '';
+    expect(earlierIssue).toContain(`| ${address(3)}:9050 | stranger: `);
   });
 
   it('marks an unreachable machine as new in its issue, and differences that were fixed as gone', async () => {
     await sql(`ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:r1")`);
     for (const command of ['stop', 'rm']) await host(1).engine.docker([command, 'starrocks-be-7'], '/');
     await host(2).closeSsh();
-    const report = await look();
+    const report = await readOnlyDrift();
     await host(2).openSsh();
-    expect(told(driftRows(report), address(2))).toEqual([expect.stringMatching(/ cannot be reached over SSH: /)]);
-    const body = driftIssue(report, before, '2026-01-02T00:00:00.000Z')?.body ?? '';
+    expect(descriptionsAt(driftRows(report), address(2))).toEqual([
+      expect.stringMatching(/ cannot be reached over SSH: /),
+    ]);
+    const body = driftIssue(report, earlierIssue, '2026-01-02T00:00:00.000Z')?.body ?? '';
     expect(body).toMatch(new RegExp(`\\| 🆕 ${address(2)} \\|`));
     expect(body).toContain(`| ${address(3)}:9050 | stranger: `);
     expect(body).toContain(
@@ -207,9 +214,11 @@ describe('drift', () => {
 
   it('reports every node that does not run the StarRocks version in cluster.yaml', async () => {
     declare([0, 1, 2], NEXT_PATCH);
-    const { outcome, findings } = await look();
+    const { outcome, findings } = await readOnlyDrift();
     declare([0, 1, 2]);
-    const versions = findings.filter(one => one.kind === 'wrong-version').map(one => [one.node, one.expected]);
+    const versions = findings
+      .filter(({ kind }) => kind === 'wrong-version')
+      .map(({ node, expected }) => [node, expected]);
     expect([outcome, versions]).toEqual([
       'differs',
       [0, 1, 2].flatMap(index => ['fe', 'be'].map(kind => [`${address(index)}/starrocks-${kind}`, NEXT_PATCH])),
@@ -220,7 +229,10 @@ describe('drift', () => {
 describe('the `drop` command', () => {
   it('is refused for a machine that cluster.yaml names', async () => {
     const { outcome, problems } = await run('drop', { hosts: [address(1)] });
-    expect([outcome, problems.map(one => [one.code, one.host])]).toEqual(['refused', [['E_DECLARED', address(1)]]]);
+    expect([outcome, problems.map(({ code, host }) => [code, host])]).toEqual([
+      'refused',
+      [['E_DECLARED', address(1)]],
+    ]);
   });
 
   it('drops the FE and BE that are not in cluster.yaml, and touches no container', async () => {
@@ -246,7 +258,7 @@ describe('a compute node that is not in cluster.yaml', () => {
     const before = containers();
     const { outcome, problems } = await run('deploy');
     await sql(`ALTER SYSTEM DROP COMPUTE NODE "${address(3)}:9059"`);
-    expect([outcome, problems.map(one => one.code)]).toEqual(['refused', ['E_COMPUTE_NODES']]);
+    expect([outcome, problems.map(({ code }) => code)]).toEqual(['refused', ['E_COMPUTE_NODES']]);
     expect(problems[0]?.message).toContain(`${address(3)}:9059`);
     expect(containers()).toEqual(before);
   });
@@ -258,10 +270,13 @@ describe('a BE that somebody renamed with MODIFY BACKEND HOST', () => {
     const before = containers();
     for (const mode of ['deploy', 'register', 'drop'] as const) {
       const { outcome, problems } = await run(mode);
-      expect([outcome, problems.map(one => [one.code, one.host])]).toEqual(['refused', [['E_RENAMED', address(1)]]]);
+      expect([outcome, problems.map(({ code, host }) => [code, host])]).toEqual([
+        'refused',
+        [['E_RENAMED', address(1)]],
+      ]);
     }
     // Until the leader has missed that BE, the query for the metrics of all BEs fails.
-    await expect.poll(() => ofBackends('Alive'), { timeout: 60_000 }).toContain('false');
+    await expect.poll(() => backendColumn('Alive'), { timeout: 60_000 }).toContain('false');
     const { findings } = await run('status');
     // The name does not resolve, so after a while the BE's replicas are missing too.
     const causes = findings.filter(({ kind }) => kind !== 'missing-replicas');
@@ -282,13 +297,13 @@ describe('a machine of another cluster', () => {
       other.commit('a wrong address');
       for (const mode of ['plan', 'status', 'drift'] as const) {
         const { problems, findings, steps } = await other.run(mode);
-        expect([problems.map(one => [one.code, one.host]), findings, steps]).toEqual([
+        expect([problems.map(({ code, host }) => [code, host]), findings, steps]).toEqual([
           [['E_OTHER_CLUSTER', address(2)]],
           [],
           [],
         ]);
       }
-      expect((await other.run('diagnose')).diagnoses.map(one => [one.node, one.code])).toEqual([
+      expect((await other.run('diagnose')).diagnoses.map(({ node, code }) => [node, code])).toEqual([
         [address(2), 'D_OTHER_CLUSTER'],
       ]);
     } finally {
@@ -313,7 +328,7 @@ describe('the `register` command', () => {
     expect(report.backends.map(row => row['IP']).sort()).toEqual([0, 1, 2, 3].map(address));
     // `register` only registers; a deploy sets the label.
     await expect
-      .poll(async () => (await run('verify')).findings.map(one => `${one.node} ${one.kind}`), { timeout: 60_000 })
+      .poll(async () => (await run('verify')).findings.map(({ node, kind }) => `${node} ${kind}`), { timeout: 60_000 })
       .toEqual([`${address(3)}/starrocks-be wrong-location`]);
   });
 });
@@ -322,16 +337,16 @@ describe('two deploys at once', () => {
   it('work one after the other: the second waits, says whose the lock is, and finds nothing left to do', async () => {
     declare([0, 1, 2, 3], RECOMMENDED_RELEASE, ', be_conf: { load_process_max_memory_limit_percent: "5" }');
     const waits: string[] = [];
-    const both = await Promise.all(
+    const reports = await Promise.all(
       ['first', 'second'].map(reason =>
         project.run('deploy', { starrocksPassword: PASSWORD, reason }, ({ activity }) => {
           if (activity?.startsWith('waiting for the lock of ') === true) waits.push(activity);
         }),
       ),
     );
-    expect(both.map(one => one.problems)).toEqual([[], []]);
-    expect(both.map(one => one.outcome).sort()).toEqual(['changed', 'unchanged']);
-    const done = both.flatMap(one => one.steps.map(step => step.title));
+    expect(reports.map(report => report.problems)).toEqual([[], []]);
+    expect(reports.map(report => report.outcome).sort()).toEqual(['changed', 'unchanged']);
+    const done = reports.flatMap(report => report.steps.map(step => step.title));
     expect(done.filter(title => /^(label|restart|register|start)/.test(title))).toEqual([
       `label starrocks-be on ${address(3)}`,
       `restart starrocks-be on ${address(3)}`,

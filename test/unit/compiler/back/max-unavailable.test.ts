@@ -32,19 +32,24 @@ it.each(['0', '0%', '-1', '101%', '33.3%', '1.5', '1/3', 'rack', 'true'])('max_u
   expect(diagnostics.map(({ message, hint }) => `${message} ${hint}`)).toMatchSnapshot();
 });
 
+const UNLABELLED = [null, null, null, null];
+
+/** `racks` has the rack of each BE, or null for a BE without a location. */
 it.each([
-  ['no labels', 2, '', true],
-  ['one location', 2, 'aaaa', true],
-  ['a location for each BE', 2, 'abcd', true],
-  ['racks', 2, 'aabbcc', false],
-  ['no labels', 1, '', false],
-])('with %s, max_unavailable: %i warns only if it cannot act', (_, count, racks, warns) => {
-  const lines = Array.from({ length: racks.length || 4 }, (_, at) => {
-    const label = racks === '' ? '' : `, labels: { location: "rack:${racks[at]}" }`;
+  { layout: 'no labels', maxUnavailable: 2, racks: UNLABELLED, warns: true },
+  { layout: 'one location', maxUnavailable: 2, racks: ['a', 'a', 'a', 'a'], warns: true },
+  { layout: 'a location for each BE', maxUnavailable: 2, racks: ['a', 'b', 'c', 'd'], warns: true },
+  { layout: 'three racks of two BEs', maxUnavailable: 2, racks: ['a', 'a', 'b', 'b', 'c', 'c'], warns: false },
+  { layout: 'no labels', maxUnavailable: 1, racks: UNLABELLED, warns: false },
+])('with $layout, max_unavailable: $maxUnavailable warns only if it cannot act', ({ maxUnavailable, racks, warns }) => {
+  const lines = racks.map((rack, at) => {
+    const label = rack === null ? '' : `, labels: { location: "rack:${rack}" }`;
     return `  - { address: 10.0.0.${at + 1}, fe: ${at === 0 ? 'follower' : 'none'}${label} }\n`;
   });
-  const text = `cluster: shop\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nmax_unavailable: ${count}\nhosts:\n${lines.join('')}`;
+  const text = `cluster: shop\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nmax_unavailable: ${maxUnavailable}\nhosts:\n${lines.join('')}`;
+
   const { diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+
   expect(diagnostics.map(({ code }) => code)).toEqual(warns ? ['W_MAX_UNAVAILABLE'] : []);
 });
 
