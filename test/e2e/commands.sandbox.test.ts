@@ -25,6 +25,7 @@ import { epilogue } from './epilogue.ts';
 import { lockedKey } from './locked-key.ts';
 import { OLDEST_RELEASE } from './played-releases.ts';
 import { Project } from './project.ts';
+import { AS_DECLARED, allNodesRun, deployedOn } from './result-sentences.ts';
 import { formsOf, keyForms } from './secret-forms.ts';
 
 /** Runs every command except plan and deploy as npm does, all on one cluster. */
@@ -283,7 +284,7 @@ describe('a cluster that the Action has deployed', () => {
       ...Object.fromEntries(Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value])),
     }).over;
     expect([code, stderr]).toEqual([0, '']);
-    expect(stdout).toContain('sandbox changed on 3 of 3 hosts and is as declared');
+    expect(stdout).toContain(deployedOn('sandbox', 3, 3));
     expect(existsSync(join(runner, 'starrocks-ha-deploy/report.json'))).toBe(true);
     // The first tablets are created before the last BE is alive, and get their replica there a little later.
     await becomes(() => json('status').then(({ findings }) => findings), []);
@@ -291,18 +292,18 @@ describe('a cluster that the Action has deployed', () => {
 
   it('does not drift: exit code 0', async () => {
     const { code, stdout } = await command('drift');
-    expect([code, stdout]).toEqual([0, expect.stringContaining('sandbox is as declared')]);
+    expect([code, stdout]).toEqual([0, expect.stringContaining(`sandbox ${AS_DECLARED}`)]);
     expect(await json('drift')).toMatchObject({ outcome: 'converged', steps: [], findings: [] });
   });
 
   it('passes `verify`', async () => {
     const { code, stdout } = await command('verify');
-    expect([code, stdout]).toEqual([0, expect.stringContaining('sandbox is as declared')]);
+    expect([code, stdout]).toEqual([0, expect.stringContaining(`sandbox ${AS_DECLARED}`)]);
   });
 
   it('is shown as running by the `look` command, which needs no address', async () => {
     const { code, stdout } = await command('look');
-    expect([code, stdout]).toEqual([0, expect.stringContaining('All 3 FEs and 3 BEs run.')]);
+    expect([code, stdout]).toEqual([0, expect.stringContaining(allNodesRun(3))]);
   });
 
   it.each(['register', 'drop', 'adopt'])('needs no change from `%s`, which touches no container', async verb => {
@@ -568,7 +569,7 @@ describe('a BE that somebody stops', () => {
     const { code, stdout } = await command('start', [...files(), '--reason', 'the disk is in']);
     expect([code, stdout]).toEqual([
       0,
-      expect.stringContaining('sandbox: start finished on 1 host. All 3 FEs and 3 BEs run.'),
+      expect.stringContaining(`sandbox: start finished on 1 host. ${allNodesRun(3)}`),
     ]);
     expect(await command('diagnose')).toMatchObject({
       code: 0,

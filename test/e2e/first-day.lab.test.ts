@@ -11,6 +11,7 @@ import { program } from '../program.ts';
 import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
+import { allNodesRun } from './result-sentences.ts';
 
 const version = storyRelease('3.3.18');
 
@@ -80,7 +81,7 @@ describeInLab('setting up a first cluster on real machines whose Docker is stopp
     );
     expect(deployed.code, deployed.text).toBe(0);
     expect(deployed.text).toContain('Start Docker, also at each boot');
-    expect(deployed.text).toContain('All 3 FEs and 3 BEs run.');
+    expect(deployed.text).toContain(allNodesRun(3));
     expect(deployed.text).toContain(`To connect: mysql -h ${lab.host(0).address} -P 9030 -u root`);
     for (const host of lab.hosts) {
       const { stdout } = await host.run(

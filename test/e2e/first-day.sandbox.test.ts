@@ -9,6 +9,7 @@ import { installCommand } from '../unit/cli/installed.ts';
 import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
 import { readmeCommands } from './published.ts';
+import { allNodesRun } from './result-sentences.ts';
 
 /** Three machines with an SSH server and nothing else, and a person who looks up no command. The tests build on one another. */
 let sandbox: Sandbox;
@@ -97,7 +98,7 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
       'Do this?',
     ],
   ]);
-  expect(text).toContain('All 3 FEs and 3 BEs run.');
+  expect(text).toContain(allNodesRun(3));
   // README.md shows parts of this output. The estimate depends on the release of StarRocks.
   const [, shown] = /```text\n(To prepare [\s\S]*?)```/.exec(readFileSync('README.md', 'utf8')) ?? [];
   const words = (screen: string): string =>
@@ -164,7 +165,7 @@ it('`deploy` prepares only the newly added fourth machine, which then joins', as
     { cwd: repository(), env },
   );
   expect([code, questions.length], text).toEqual([0, 5]);
-  expect(text).toContain('All 3 FEs and 4 BEs run.');
+  expect(text).toContain(allNodesRun(3, 4));
   expect([0, 3].map(at => changesOn(at).match(/swapoff/g)?.length)).toEqual([1, 1]);
 });
 

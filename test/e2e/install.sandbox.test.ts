@@ -1,4 +1,5 @@
 /** From an empty folder to a verified cluster, for each way to get the program. */
+
 import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
@@ -19,6 +20,7 @@ import { Sandbox } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
 import { epilogue } from './epilogue.ts';
 import { npxCommand, publish, readmeCommands } from './published.ts';
+import { asDeclaredOn } from './result-sentences.ts';
 
 const BUILT = '.github/actions/deploy/dist/index.cjs';
 
@@ -136,7 +138,7 @@ describe('a cluster', () => {
     const deployed = await run(home, ['npm', 'run', 'deploy'], key);
     expect(deployed).toMatchObject({
       status: 0,
-      stdout: expect.stringContaining('is as declared. All 3 FEs and 3 BEs run.'),
+      stdout: expect.stringContaining(asDeclaredOn(3)),
     });
     expect(await run(home, ['npm', 'run', 'plan'], key)).toMatchObject({ status: 0 });
   });

@@ -1,4 +1,5 @@
 /** The commands with each supported Node, and with each npm, from the packages that their makers publish. */
+
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
 import { npxCommand, publish } from './published.ts';
+import { asDeclaredOn } from './result-sentences.ts';
 
 /** Each Node and each npm once: what npm hands on does not depend on the Node that runs it. */
 const PAIRS = [
@@ -102,7 +104,7 @@ describe('the CLI under different Node and npm versions, which it downloads', ()
     const mistyped = await run(own, ['npm', 'run', 'deploy', '--dryrun'], env);
     expect(mistyped).toMatchObject({ code: 1, said: expect.stringMatching(/deploy has no --dryrun|Unknown cli flag/) });
     const deployed = await run(own, ['npm', 'run', 'deploy'], env);
-    expect(deployed).toMatchObject({ code: 0, said: expect.stringContaining('is as declared. All 3 FEs and 3 BEs') });
+    expect(deployed).toMatchObject({ code: 0, said: expect.stringContaining(asDeclaredOn(3)) });
     const status = await run(own, ['npm', 'run', '--silent', 'status', '--', '--json'], env);
     expect(JSON.parse(status.stdout), status.said).toMatchObject({ outcome: 'converged' });
 

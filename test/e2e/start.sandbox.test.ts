@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
 import { freePlace, Sandbox } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
+import { asDeclaredOn, deployedOn } from './result-sentences.ts';
 
 /** `npm start` as a person types it; its machines are 127.0.0.31 and the next ones. */
 let temporary: string;
@@ -126,8 +127,8 @@ describe('npm start', () => {
     expect(backends.map(row => row['IP']).sort()).toEqual(addresses);
     for (const row of backends) expect(row).toMatchObject({ BackendId: expect.stringMatching(/^\d+$/), Alive: 'true' });
     const [first, second] = program.said.split('2. One more machine');
-    expect(first).toContain('is as declared. All 3 FEs and 3 BEs run.');
-    expect(second).toContain('sandbox changed on 1 of 4 hosts and is as declared. All 4 FEs and 4 BEs');
+    expect(first).toContain(asDeclaredOn(3));
+    expect(second).toContain(deployedOn('sandbox', 1, 4));
     await expect.poll(left).toEqual([]);
   });
 

@@ -12,6 +12,7 @@ import { Sandbox } from '../sandbox/sandbox.ts';
 import { SshAgent } from '../sandbox/ssh-agent.ts';
 import { lockedKey } from './locked-key.ts';
 import { Project } from './project.ts';
+import { AS_DECLARED, allNodesRun } from './result-sentences.ts';
 
 /** Runs the commands of the README as processes, in a person's clone. */
 let sandbox: Sandbox;
@@ -145,7 +146,7 @@ describe('the command line, run on a cluster of two machines', () => {
     const plan = await command('plan', ...files());
     expect([plan.code, plan.stdout]).toEqual([2, expect.stringContaining('bootstrap the cluster on')]);
     const deploy = await command('deploy', ...files());
-    expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining('is as declared')]);
+    expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining(AS_DECLARED)]);
     // Without a terminal, each operation of a host gets its own line.
     expect(deploy.stderr).toMatch(/^bootstrap the cluster on 127\.0\.0\.201$/m);
     expect(deploy.stderr).not.toContain('\u001b');
@@ -190,7 +191,7 @@ describe('the command line, run on a cluster of two machines', () => {
     const env = { SSH_PRIVATE_KEY: '', SSH_AUTH_SOCK: agent.socket, HOME: home };
     try {
       const { code, stdout } = await ran(inTerminal(['status', ...files()]), 'a secret', env);
-      expect([code, stdout]).toEqual([0, expect.stringContaining('All 2 FEs and 2 BEs run.')]);
+      expect([code, stdout]).toEqual([0, expect.stringContaining(allNodesRun(2))]);
       expect(stdout.match(/Passphrase of /g)).toHaveLength(1);
       expect(stdout).not.toContain('a secret');
       const alone = await ran(inTerminal(['status', ...files()]), null, env);

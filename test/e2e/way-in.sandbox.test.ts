@@ -12,6 +12,7 @@ import { describeWithSshd, Sshds } from '../unit/remote/ssh/sshd.ts';
 import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
 import { lockedKey } from './locked-key.ts';
+import { allNodesRun } from './result-sentences.ts';
 
 /*
  * A person follows ssh.md. Each machine has OpenSSH's server, which does not listen on the machine's own address, so
@@ -132,7 +133,7 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
       'rm -rf generated .git; git init -qb main; npm run compile; git add -A; git commit -qm "Declare three machines"',
     );
     const { text, questions } = await type(shBlock('ssh.md', 'starrocks-ha status'));
-    expect(text).toContain('All 3 FEs and 3 BEs run.');
+    expect(text).toContain(allNodesRun(3));
     expect(questions.filter(one => one === PASSPHRASE)).toHaveLength(3);
     expect(logins()).toEqual([4, 4]);
     expect(sshds.log('inner', /^Accepted.*-CERT/)).toHaveLength(4);
@@ -141,7 +142,7 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   it('a change is deployed through a ProxyCommand', async () => {
     configure(byCommand());
     declare('640M');
-    expect((await type('npm run deploy')).text).toContain('All 3 FEs and 3 BEs run.');
+    expect((await type('npm run deploy')).text).toContain(allNodesRun(3));
     for (const { deployDir } of sandbox.hosts)
       expect(readFileSync(join(deployDir, 'starrocks-fe.env'), 'utf8')).toContain('FE_HEAP_MIB=640');
     expect(logins()[0]).toBeGreaterThanOrEqual(7);

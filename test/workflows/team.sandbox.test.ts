@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import released from '#deploy/features/install/released-files.json' with { type: 'json' };
 import { clusterInSandbox } from '../e2e/cluster-in-sandbox.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
+import { AS_DECLARED } from '../e2e/result-sentences.ts';
 import { GitHubServer } from '../github/server.ts';
 import { WITH_REVIEWERS } from '../github/settings.ts';
 import { hasRelease } from '../old-release.ts';
@@ -114,7 +115,9 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       repository.mergeBranch('patch-1');
       expect(repository.git('diff', '--name-only', edit, 'HEAD', '--', ':!generated')).toBe('');
       const { summaries } = await expectJobs(deploy(), DEPLOYED);
-      expect(summaries.at(-1)).toMatch(/is as declared.*Started by ada\. Nobody approved this run\./s);
+      expect(summaries.at(-1)).toMatch(
+        new RegExp(`${AS_DECLARED}.*Started by ada\\. Nobody approved this run\\.`, 's'),
+      );
       expect(readFileSync(join(machines.host(0).deployDir, 'conf/be/be.conf'), 'utf8')).toContain('percent = 21');
     });
 
