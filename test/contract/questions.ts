@@ -1,4 +1,3 @@
-import { healthMetricNames } from '#compiler/health/health-checks.ts';
 import { beMetricsStatement } from '#deploy/remote/starrocks/nodes/read-metrics.ts';
 import { showPartitionsStatement } from '#deploy/remote/starrocks/replicas/replicas.ts';
 import { sessionStatement } from '#deploy/remote/starrocks/session/session-variables.ts';
@@ -15,6 +14,7 @@ import {
   showReplicaStatusStatement,
 } from '#deploy/remote/starrocks/tablets/table-tablets.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
+import { RECORDED_BE_METRICS } from './record.ts';
 
 /**
  * A statement, and the part of its answer on which the program depends. The record also has the names of all columns, and
@@ -208,7 +208,7 @@ const SETTINGS: readonly Question[] = [
     where: ['NAME', /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/],
     rowsVary: true,
   },
-  { sql: beMetricsStatement(healthMetricNames('be')), values: 'NAME LABELS', forms: 'BE_ID VALUE' },
+  { sql: beMetricsStatement(RECORDED_BE_METRICS), values: 'NAME LABELS', forms: 'BE_ID VALUE' },
 ];
 
 const someVariables = {

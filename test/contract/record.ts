@@ -5,6 +5,16 @@ import type { Exchange } from './answers.ts';
 /** The release whose real answers are recorded. */
 export const RECORDED_RELEASE = '4.1.8';
 
+/**
+ * The metrics for which the transcripts have asked `be_metrics`. The list does not follow the health checks, because a
+ * transcript is found by the exact text of its statement.
+ */
+export const RECORDED_BE_METRICS: readonly string[] = [
+  'starrocks_be_disks_state',
+  'starrocks_be_disks_total_capacity',
+  'starrocks_be_max_tablet_rowset_num',
+];
+
 const FILE = join(import.meta.dirname, '../stand-in/transcripts/4.1/contract.txt');
 
 /** Each question stands behind `> `, and its answer below it. */

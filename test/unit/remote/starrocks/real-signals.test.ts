@@ -25,6 +25,7 @@ import { parseMetricSamples, readBeMetrics } from '#deploy/remote/starrocks/node
 import { readUserConnections } from '#deploy/remote/starrocks/nodes/user-connections.ts';
 import { parseBackendRows, parseFrontendRows } from '#deploy/remote/starrocks/session/rows.ts';
 import { classifySqlError } from '#deploy/remote/starrocks/session/sql-failure.ts';
+import { RECORDED_BE_METRICS } from '../../../contract/record.ts';
 import { emptyMachine } from '../../planner/plan/worlds.ts';
 import { desired, host, rows, world } from '../../planner/verify/cluster.ts';
 import { recordedConnection, recordedRows, recordedText } from './recorded-troubles.ts';
@@ -79,9 +80,22 @@ function findingsWithStuckImage() {
 }
 
 async function findingsWithBeMetrics(state: string) {
-  const samples = (await readBeMetrics(recordedConnection(state), healthMetricNames('be'))).get('10001') ?? [];
+  const recorded = (await readBeMetrics(recordedConnection(state), RECORDED_BE_METRICS)).get('10001') ?? [];
+  // A run gets only the metrics that the checks name.
+  const samples = recorded.filter(({ name }) => healthMetricNames('be').includes(name));
   const vitals = { settings, metrics: knownValue(samples) };
   return healthFindingsOf(viewOfBackends(BE_HANGS, { '10.99.0.2/starrocks-be': vitals }));
+}
+
+/** Returns the names of all `starrocks_be_` metrics that a real BE has listed. */
+function metricNamesOfRealBackend(): string[] {
+  const transcript = readFileSync('test/stand-in/transcripts/4.1/metrics-be.txt', 'utf8');
+  const [samples = '', otherNames = ''] = transcript.split('# All other family names:');
+
+  return [
+    ...(samples.match(/(?<=^# TYPE )\S+/gm) ?? []),
+    ...(otherNames.match(/\S+/g) ?? []).map(name => `starrocks_be_${name}`),
+  ];
 }
 
 const RECORDED = [
@@ -169,6 +183,10 @@ describe('the health checks, on answers of real StarRocks,', () => {
 
   it.each(['healthy', 'ZGC'])('report nothing of FEs in the state "%s"', state => {
     expect(findingsWithMetrics(state)).toEqual([]);
+  });
+
+  it.each(healthMetricNames('be'))('read %s, which a real BE has', name => {
+    expect(metricNamesOfRealBackend()).toContain(name);
   });
 
   it('advise a query that names the table with too many versions first', () => {
