@@ -18,6 +18,7 @@ function noLeaderExpression(context: AlertContext): string {
   const frontends = { service: 'starrocks-fe' };
   const timedOut = timedOutScrapes(context, frontends);
   const journal = context.metricSelector('starrocks_fe_max_journal_id');
+
   return `count by (cluster) (${context.metricSelector('up', frontends)} unless ${timedOut})
   unless on (cluster) ${leader(context)}
   unless on (cluster) (${journal} > ${journal} offset 1m

@@ -36,6 +36,8 @@ const loadLimits = (setting: NodeFacts['runningSettingValue']): { percent: numbe
 
 const usedShare = ({ free_bytes, total_bytes }: FolderDisk): number => 1 - free_bytes / total_bytes;
 
+const isFilling = (disk: FolderDisk): boolean => usedShare(disk) > FILLING;
+
 const refusesLoads = (disk: FolderDisk, setting: NodeFacts['runningSettingValue']): boolean =>
   loadLimits(setting).some(
     ({ percent, freeBytes }) => 100 * usedShare(disk) >= percent && disk.free_bytes <= freeBytes,
@@ -49,8 +51,8 @@ const MAKE_ROOM = anyOf(
   manualWay('Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good.', 'free-space'),
 );
 
-/** Selects a metric of the disks that hold tablets. The advice for these would be wrong for a cache. */
-const ofDataDisks = ({ metricSelector }: AlertContext, metric: string): string =>
+/** Selects a metric of the disks that hold tablets. The advice for data disks would be wrong for a cache. */
+const dataDiskSelector = ({ metricSelector }: AlertContext, metric: string): string =>
   metricSelector(metric, {}, ['service!="starrocks-cn"']);
 
 const DISK_FILLING: HealthCheck<'be'> = {
@@ -64,14 +66,14 @@ const DISK_FILLING: HealthCheck<'be'> = {
   settingDefaults: FLOOD_STAGE,
   leaderSettingDefaults: HARD_LIMIT,
   judge: ({ address, disks, runningSettingValue }) =>
-    judgeReading(disks, `the disks of ${address}`, all => {
-      const disk = all.find(one => usedShare(one) > FILLING && !refusesLoads(one, runningSettingValue));
-      return disk === undefined ? null : warning(describeDisk(address, disk));
+    judgeReading(disks, `the disks of ${address}`, folderDisks => {
+      const fillingDisk = folderDisks.find(disk => isFilling(disk) && !refusesLoads(disk, runningSettingValue));
+      return fillingDisk === undefined ? null : warning(describeDisk(address, fillingDisk));
     }),
   alert: context => ({
     name: 'StarRocksDiskFilling',
     severity: 'warning',
-    expr: `1 - ${ofDataDisks(context, 'starrocks_be_disks_avail_capacity')} / ${context.metricSelector('starrocks_be_disks_total_capacity')} > ${FILLING}`,
+    expr: `1 - ${dataDiskSelector(context, 'starrocks_be_disks_avail_capacity')} / ${context.metricSelector('starrocks_be_disks_total_capacity')} > ${FILLING}`,
     for: '15m',
     summary:
       'The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container).',
@@ -81,15 +83,14 @@ const DISK_FILLING: HealthCheck<'be'> = {
 
 function diskFullExpression(context: AlertContext): string {
   const { metricSelector, lowestSettingValue } = context;
-  const [free, total] = [
-    ofDataDisks(context, 'starrocks_be_disks_avail_capacity'),
-    metricSelector('starrocks_be_disks_total_capacity'),
-  ];
-  const beyond = loadLimits(lowestSettingValue).map(
+  const free = dataDiskSelector(context, 'starrocks_be_disks_avail_capacity');
+  const total = metricSelector('starrocks_be_disks_total_capacity');
+
+  const conditions = loadLimits(lowestSettingValue).map(
     ({ percent, freeBytes }) =>
       `${free} < ${freeBytes / 2 ** 30} * 2^30\n  and ${free} / ${total} < ${(100 - percent) / 100}`,
   );
-  return [...new Set(beyond)].join('\nor\n');
+  return [...new Set(conditions)].join('\nor\n');
 }
 
 export const DISK_FULL: HealthCheck<'be'> = {
@@ -105,9 +106,9 @@ export const DISK_FULL: HealthCheck<'be'> = {
   settingDefaults: FLOOD_STAGE,
   leaderSettingDefaults: HARD_LIMIT,
   judge: ({ address, disks, runningSettingValue }) =>
-    judgeReading(disks, `the disks of ${address}`, all => {
-      const disk = all.find(one => refusesLoads(one, runningSettingValue));
-      return disk === undefined ? null : failure(describeDisk(address, disk));
+    judgeReading(disks, `the disks of ${address}`, folderDisks => {
+      const fullDisk = folderDisks.find(disk => refusesLoads(disk, runningSettingValue));
+      return fullDisk === undefined ? null : failure(describeDisk(address, fullDisk));
     }),
   alert: context => ({
     name: 'StarRocksDiskFull',
@@ -132,19 +133,22 @@ export const CACHE_FULL: HealthCheck<'be'> = {
     way`Or lower ${yamlKeyUnder('be_conf', 'datacache_disk_size')}, or name a larger disk in ${yamlKey('cn.cache')}, and ${DEPLOY}.`,
   ),
   judge: ({ address, cacheDisks }) =>
-    judgeReading(cacheDisks, `the disks of ${address}`, all => {
-      const disk = all.find(one => usedShare(one) > FILLING);
-      return disk === undefined ? null : warning(describeDisk(address, disk));
+    judgeReading(cacheDisks, `the disks of ${address}`, folderDisks => {
+      const fillingDisk = folderDisks.find(isFilling);
+      return fillingDisk === undefined ? null : warning(describeDisk(address, fillingDisk));
     }),
 };
 
-function brokenDisks(samples: readonly MetricSample[]): KnownOrUnknown<string[]> {
+function brokenDiskPaths(samples: readonly MetricSample[]): KnownOrUnknown<string[]> {
   const states = samples.filter(({ name, value }) => name === 'starrocks_be_disks_state' && Number.isFinite(value));
   if (states.length === 0) return unknownWithReason('its metrics lack starrocks_be_disks_state');
+
   // Until its first report, a BE shows 0 for the state and for the size of every disk.
-  if (!samples.some(({ name, value }) => name === 'starrocks_be_disks_total_capacity' && value > 0))
-    return unknownWithReason('it has not reported them since its start');
-  return knownValue(states.flatMap(({ labels, value }) => (value === 0 ? (labels['path'] ?? '') : [])));
+  const hasReported = samples.some(({ name, value }) => name === 'starrocks_be_disks_total_capacity' && value > 0);
+  if (!hasReported) return unknownWithReason('it has not reported them since its start');
+
+  const broken = states.filter(({ value }) => value === 0);
+  return knownValue(broken.map(({ labels }) => labels['path'] ?? ''));
 }
 
 export const DISK_BROKEN: HealthCheck<'be'> = {
@@ -159,7 +163,7 @@ export const DISK_BROKEN: HealthCheck<'be'> = {
   metricNames: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
   judge: ({ address, metrics }) =>
     judgeReading(metrics, `the metrics of the BE on ${address}`, samples =>
-      judgeReading(brokenDisks(samples), `the state of the disks of the BE on ${address}`, ([broken]) =>
+      judgeReading(brokenDiskPaths(samples), `the state of the disks of the BE on ${address}`, ([broken]) =>
         broken === undefined ? null : failure(`The BE on ${address} no longer uses the disk ${broken}.`),
       ),
     ),
@@ -197,11 +201,12 @@ const TABLET_VERSIONS: HealthCheck<'be'> = {
     judgeReading(
       sampleValue(metrics, 'starrocks_be_max_tablet_rowset_num'),
       `the metrics of the BE on ${address}`,
-      most => {
+      versions => {
         const limit = runningSettingValue('tablet_max_versions');
-        const says = `A tablet of the BE on ${address} has ${most} of at most ${limit} versions.`;
-        if (most > limit) return failure(says);
-        return most >= MANY_VERSIONS * limit ? warning(says) : null;
+        const message = `A tablet of the BE on ${address} has ${versions} of at most ${limit} versions.`;
+
+        if (versions > limit) return failure(message);
+        return versions >= MANY_VERSIONS * limit ? warning(message) : null;
       },
     ),
   alert: ({ metricSelector, lowestSettingValue }) => ({

@@ -30,8 +30,9 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
   judge: ({ address, hasFrontend, clockOffset }) =>
     judgeReading(clockOffset, `the clock of ${address}`, offset => {
       if (offset === null) return null;
-      const says = `The clock of ${address} is ${(offset.ms / 1000).toFixed(1)} s away from that of ${offset.comparedWith}.`;
-      return hasFrontend ? failure(says) : warning(says);
+
+      const message = `The clock of ${address} is ${(offset.ms / 1000).toFixed(1)} s away from that of ${offset.comparedWith}.`;
+      return hasFrontend ? failure(message) : warning(message);
     }),
 };
 
@@ -45,8 +46,8 @@ const OLDER_COPY: HealthCheck<'machine'> = {
   whyItMatters: 'The node would not start again.',
   advice: manualWay('Mount the disk that is missing there.', 'mount'),
   judge: ({ address, olderCopyMessages }) =>
-    judgeReading(olderCopyMessages, `the data folders of ${address}`, all =>
-      all.length === 0 ? null : warning(all.join(' ')),
+    judgeReading(olderCopyMessages, `the data folders of ${address}`, messages =>
+      messages.length === 0 ? null : warning(messages.join(' ')),
     ),
 };
 
@@ -66,15 +67,25 @@ const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
     ),
 });
 
-const totalOf = (byTable: TabletsByTable): number => Object.values(byTable).reduce((sum, one) => sum + one, 0);
+const totalOf = (byTable: TabletsByTable): number => Object.values(byTable).reduce((sum, count) => sum + count, 0);
 
-/** Judges the tablets with one trouble. @param has completes "3 tablets have …" */
+/**
+ * Returns a judge for the tablets with one kind of trouble.
+ * @param description completes "3 tablets have …"
+ */
 const judgeTablets =
-  (kind: keyof TabletTroubles, trouble: (says: string, all: TabletTroubles) => Trouble, has: string) =>
+  (
+    kind: keyof TabletTroubles,
+    toTrouble: (message: string, troubles: TabletTroubles) => Trouble,
+    description: string,
+  ) =>
   ({ tabletTroubles }: ClusterFacts): Trouble | null =>
-    judgeReading(tabletTroubles, 'the replicas of the tablets', all => {
-      const [count, tables] = [totalOf(all[kind]), abbreviateList(Object.keys(all[kind]).sort(), 5)];
-      return count === 0 ? null : trouble(`${plural(count, 'tablet has', 'tablets have')} ${has}, in ${tables}.`, all);
+    judgeReading(tabletTroubles, 'the replicas of the tablets', troubles => {
+      const count = totalOf(troubles[kind]);
+      if (count === 0) return null;
+
+      const tables = abbreviateList(Object.keys(troubles[kind]).sort(), 5);
+      return toTrouble(`${plural(count, 'tablet has', 'tablets have')} ${description}, in ${tables}.`, troubles);
     });
 
 const START_BACKENDS = worded({ run: 'start' }, 'start the BEs that are down');
@@ -103,6 +114,24 @@ const WAIT_FOR_COPIES = anyOf(
   way`If there is none, ${worded({ edit: 'add-host' }, 'add a machine')}, and ${DEPLOY}.`,
 );
 
+const warningWhileCopying = (message: string, { missing_replicas }: TabletTroubles): Trouble => ({
+  ...warning(`${message} ${plural(totalOf(missing_replicas), 'replica is', 'replicas are')} left to copy.`),
+  advice: WAIT_FOR_COPIES,
+});
+
+const warningDuringMaintenance = (message: string): Trouble => ({
+  ...warning(message),
+  advice: way`${waiting('wait')} for the end of the maintenance.`,
+  isDueToMaintenance: true,
+});
+
+/** The advice for missing replicas depends on which BEs are down. */
+const MISSING_REPLICAS_TROUBLES = {
+  none: warningWhileCopying,
+  'only-in-maintenance': warningDuringMaintenance,
+  others: warning,
+} as const;
+
 const MISSING_REPLICAS: HealthCheck<'cluster'> = {
   name: 'missing-replicas',
   subject: 'cluster',
@@ -113,17 +142,8 @@ const MISSING_REPLICAS: HealthCheck<'cluster'> = {
   whyItMatters: 'A write into a tablet needs more than half of its replicas.',
   advice: way`${START_BACKENDS}. StarRocks copies the replicas by itself if a machine without one has room.`,
   judge: facts => {
-    const copying = (says: string, { missing_replicas }: TabletTroubles): Trouble => ({
-      ...warning(`${says} ${plural(totalOf(missing_replicas), 'replica is', 'replicas are')} left to copy.`),
-      advice: WAIT_FOR_COPIES,
-    });
-    const resting = (says: string): Trouble => ({
-      ...warning(says),
-      advice: way`${waiting('wait')} for the end of the maintenance.`,
-      isDueToMaintenance: true,
-    });
-    const trouble = { none: copying, 'only-in-maintenance': resting, others: warning }[facts.backendsDown];
-    return judgeTablets('lacking_replica', trouble, 'too few replicas')(facts);
+    const toTrouble = MISSING_REPLICAS_TROUBLES[facts.backendsDown];
+    return judgeTablets('lacking_replica', toTrouble, 'too few replicas')(facts);
   },
 };
 
@@ -136,13 +156,12 @@ export const FEW_REPLICAS: HealthCheck<'cluster'> = {
   whyItMatters: 'A table with one replica is lost with its machine, and loads into one with two can stop.',
   advice: way`To raise them, ${byHand('other', 'run the statements')} that ${command('status', {}, { details: '' })} prints.`,
   judge: ({ tablesBelowDefault, defaultReplicas }) =>
-    judgeReading(tablesBelowDefault, 'the replicas of the tables', names =>
-      names.length === 0
-        ? null
-        : warning(
-            `${plural(names.length, 'table keeps', 'tables keep')} fewer than ${defaultReplicas} replicas: ${abbreviateList(names, 5)}.`,
-          ),
-    ),
+    judgeReading(tablesBelowDefault, 'the replicas of the tables', names => {
+      if (names.length === 0) return null;
+
+      const tablesKeep = plural(names.length, 'table keeps', 'tables keep');
+      return warning(`${tablesKeep} fewer than ${defaultReplicas} replicas: ${abbreviateList(names, 5)}.`);
+    }),
 };
 
 export const ERROR_STATE: HealthCheck<'cluster'> = {

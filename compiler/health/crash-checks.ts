@@ -10,26 +10,28 @@ import {
 } from './health-check.ts';
 import { anyOf, command, DEPLOY, way, yamlKeyUnder } from './way-out.ts';
 
-/** One or two restarts are no sign of damage: a leader exits whenever it loses its quorum, or hands over. */
+/** Fewer restarts are no sign of damage: a leader exits whenever it loses its quorum, or hands over. */
 export const MANY_RESTARTS = 3;
 
-/** For so long, an exit is reported. */
+/** How long reports mention an exit. */
 export const RECENT_EXIT_MS = 24 * 3_600_000;
 
 const RESET_COUNT = way`When the cause is fixed, ${command('restart')} resets the count.`;
 
 export const LACK_OF_MEMORY = way`Leave more memory to the machine: lower ${yamlKeyUnder('resources', 'memory')}, or \`fe_heap\` and \`mem_limit\` if they are set, and ${DEPLOY}.`;
 
-const judgeCrashes = ({ address, crashes }: NodeFacts): Trouble | null =>
-  judgeReading(crashes, `the containers on ${address}`, found => {
-    if (found === null || found.restarts < MANY_RESTARTS) return null;
-    const says = `The ${found.node} on ${address} has exited ${found.restarts} times, and Docker last restarted it at ${found.lastAt} UTC.`;
-    return found.kernelLine === null
-      ? warning(says)
-      : {
-          ...failure(`${says} The kernel killed it: "${found.kernelLine}".`),
-          advice: anyOf(LACK_OF_MEMORY, RESET_COUNT),
-        };
+const judgeCrashes = (facts: NodeFacts): Trouble | null =>
+  judgeReading(facts.crashes, `the containers on ${facts.address}`, crashes => {
+    if (crashes === null || crashes.restarts < MANY_RESTARTS) return null;
+
+    const { node, restarts, lastAt, kernelLine } = crashes;
+    const message = `The ${node} on ${facts.address} has exited ${restarts} times, and Docker last restarted it at ${lastAt} UTC.`;
+    if (kernelLine === null) return warning(message);
+
+    return {
+      ...failure(`${message} The kernel killed it: "${kernelLine}".`),
+      advice: anyOf(LACK_OF_MEMORY, RESET_COUNT),
+    };
   });
 
 const crashCheck = (

@@ -53,11 +53,12 @@ export const META_DISK: HealthCheck<'fe'> = {
   frontendLoses: 'start',
   stopsJournal: true,
   judge: ({ address, disks }) =>
-    judgeReading(disks, `the disks of ${address}`, all => {
-      const disk = all.find(({ free_bytes }) => free_bytes < AMPLE_META_FREE_BYTES);
+    judgeReading(disks, `the disks of ${address}`, folderDisks => {
+      const disk = folderDisks.find(({ free_bytes }) => free_bytes < AMPLE_META_FREE_BYTES);
       if (disk === undefined) return null;
-      const says = `The disk of ${disk.path} on ${address} has ${formatGigabytes(disk.free_bytes)} free.`;
-      return disk.free_bytes < MIN_META_FREE_BYTES ? failure(says) : warning(says);
+
+      const message = `The disk of ${disk.path} on ${address} has ${formatGigabytes(disk.free_bytes)} free.`;
+      return disk.free_bytes < MIN_META_FREE_BYTES ? failure(message) : warning(message);
     }),
 };
 
@@ -140,14 +141,15 @@ const CHECKPOINT: HealthCheck<'fe'> = {
   ),
   settingDefaults: IMAGE_INTERVAL,
   judge: ({ address, sinceImage, runningSettingValue }) => {
-    const what = `the last image of the FE on ${address}`;
-    return judgeReading(sinceImage, what, ({ entries, seconds }) => {
+    const description = `the last image of the FE on ${address}`;
+    return judgeReading(sinceImage, description, ({ entries, seconds }) => {
       if (entries <= 2 * runningSettingValue('edit_log_roll_num')) return null;
+
       const trouble = warning(
         `The leader on ${address} has written ${formatCount(entries)} journal entries since its last image.`,
       );
       if (seconds === DOES_NOT_APPLY) return trouble;
-      return judgeReading(seconds, what, age => (age >= OLD_IMAGE_MINUTES * 60 ? trouble : null));
+      return judgeReading(seconds, description, age => (age >= OLD_IMAGE_MINUTES * 60 ? trouble : null));
     });
   },
   alert: ({ metricSelector, lowestSettingValue }) => ({
@@ -173,18 +175,21 @@ const HEAP_STAYS_FULL = 0.8;
 function judgeHeap({ address, metrics }: NodeFacts): Trouble | null {
   const judgeSample = (name: string, type: string, judge: (value: number) => Trouble | null): Trouble | null =>
     judgeReading(sampleValue(metrics, name, type), `the metrics of the FE on ${address}`, judge);
-  const judgeOldObjects = (heap: number): Trouble | null =>
-    judgeSample('jvm_old_size_bytes', 'used', old =>
+
+  const judgeOldObjects = (heapBytes: number): Trouble | null =>
+    judgeSample('jvm_old_size_bytes', 'used', oldBytes =>
       judgeSample('jvm_old_gc', 'count', collections => {
         const limit = collections > 0 ? HEAP_FULL_AFTER_COLLECTION : HEAP_FULL;
-        const left = `${Math.round((heap - old) / 2 ** 20)} of ${Math.round(heap / 2 ** 20)} MiB`;
-        return old / heap >= limit ? warning(`The FE on ${address} has ${left} of its heap left.`) : null;
+        const isFull = oldBytes / heapBytes >= limit;
+        const left = `${Math.round((heapBytes - oldBytes) / 2 ** 20)} of ${Math.round(heapBytes / 2 ** 20)} MiB`;
+        return isFull ? warning(`The FE on ${address} has ${left} of its heap left.`) : null;
       }),
     );
+
   // ZGC has no metrics of old objects (GcNames.java). They are not needed while all objects together leave room.
-  return judgeSample('jvm_heap_size_bytes', 'max', heap =>
-    judgeSample('jvm_heap_size_bytes', 'used', used =>
-      used / heap < HEAP_FULL_AFTER_COLLECTION ? null : judgeOldObjects(heap),
+  return judgeSample('jvm_heap_size_bytes', 'max', heapBytes =>
+    judgeSample('jvm_heap_size_bytes', 'used', usedBytes =>
+      usedBytes / heapBytes < HEAP_FULL_AFTER_COLLECTION ? null : judgeOldObjects(heapBytes),
     ),
   );
 }
@@ -235,12 +240,14 @@ const CONNECTIONS: HealthCheck<'fe'> = {
     // StarRocks goes on with counts and its own address, which differ between FEs that have the same trouble.
     const answer = loginRefusal.known ? loginRefusal.value?.replace(/, connectionMap\..*/, '') : undefined;
     if (answer !== undefined) return failure(`The FE on ${address} refuses logins: "${answer}".`);
+
     const total = sampleValue(metrics, 'starrocks_fe_connection_total');
     return judgeReading(total, `the metrics of the FE on ${address}`, open => {
       const limit = runningSettingValue('qe_max_connection');
-      const says = `The FE on ${address} has ${Math.max(0, limit - open)} of ${limit} connections left.`;
-      if (open >= limit) return failure(says);
-      return open >= MANY_CONNECTIONS * limit ? warning(says) : null;
+      const message = `The FE on ${address} has ${Math.max(0, limit - open)} of ${limit} connections left.`;
+
+      if (open >= limit) return failure(message);
+      return open >= MANY_CONNECTIONS * limit ? warning(message) : null;
     });
   },
   alert: ({ metricSelector, lowestSettingValue }) => ({
@@ -258,19 +265,18 @@ export const MANY_CONNECTIONS_OF_A_USER = MANY_CONNECTIONS * 1024;
 function judgeUser(address: string, { user, open, limit }: UserConnections): Trouble | null {
   // A deploy user may not read the limits of others, which would be a warning in every run.
   if (!limit.known && open < MANY_CONNECTIONS_OF_A_USER) return null;
-  return judgeReading(
-    limit,
-    `the limit of the user ${user}, who has ${open} connections to the FE on ${address}`,
-    most =>
-      open >= MANY_CONNECTIONS * most
-        ? warning(
-            `The user ${user} has ${Math.max(0, most - open)} of ${most} connections to the FE on ${address} left.`,
-          )
-        : null,
-  );
+
+  const description = `the limit of the user ${user}, who has ${open} connections to the FE on ${address}`;
+  return judgeReading(limit, description, allowed => {
+    const isNearLimit = open >= MANY_CONNECTIONS * allowed;
+    if (!isNearLimit) return null;
+
+    const left = Math.max(0, allowed - open);
+    return warning(`The user ${user} has ${left} of ${allowed} connections to the FE on ${address} left.`);
+  });
 }
 
-/** It never fails, because a low limit may be there to hold a user back. */
+/** This check never fails, because a low limit may be there to hold a user back. */
 const USER_CONNECTIONS: HealthCheck<'fe'> = {
   name: 'user-connections',
   subject: 'fe',
@@ -283,9 +289,11 @@ const USER_CONNECTIONS: HealthCheck<'fe'> = {
   ),
   judge: ({ address, userConnections }) =>
     judgeReading(userConnections, `the connections of the FE on ${address}`, users => {
-      const found = users.flatMap(one => judgeUser(address, one) ?? []);
-      const level = found.some(one => one.level === 'warn') ? 'warn' : 'unknown';
-      return found.length === 0 ? null : { level, message: found.map(({ message }) => message).join(' ') };
+      const troubles = users.flatMap(user => judgeUser(address, user) ?? []);
+      if (troubles.length === 0) return null;
+
+      const level = troubles.some(trouble => trouble.level === 'warn') ? 'warn' : 'unknown';
+      return { level, message: troubles.map(({ message }) => message).join(' ') };
     }),
 };
 
@@ -303,7 +311,9 @@ const CERTIFICATE: HealthCheck<'fe'> = {
   advice: way`${byHand('other', 'put a new key store on the machines')}, then run ${RESTART_FRONTENDS}.`,
   judge: ({ address, certificateDaysLeft }) =>
     judgeReading(certificateDaysLeft, `the certificate of the FE on ${address}`, days => {
-      const [subject, span] = [`The certificate of the FE on ${address}`, plural(Math.trunc(Math.abs(days)), 'day')];
+      const subject = `The certificate of the FE on ${address}`;
+      const span = plural(Math.trunc(Math.abs(days)), 'day');
+
       if (days < 0) return failure(`${subject} expired ${span} ago.`);
       return days < CERTIFICATE_WARNING_DAYS ? warning(`${subject} expires in ${span}.`) : null;
     }),

@@ -10,7 +10,7 @@ export const DOES_NOT_APPLY = 'does-not-apply';
 
 type FactOfSomeNodes<T> = KnownOrUnknown<T> | typeof DOES_NOT_APPLY;
 
-/** One value of a metric, under the name that Prometheus scrapes. */
+/** A value of a metric, under the name that Prometheus scrapes. */
 export interface MetricSample {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -157,7 +157,7 @@ export interface StoppedView {
 /** The result of asking the bucket of `shared_data` from one of the machines. */
 export interface BucketFacts {
   readonly failure: { readonly message: string; readonly hint: string } | null;
-  /** One sentence about what was not tested, and why. */
+  /** A sentence about what was not tested, and why. */
   readonly untested: string | null;
 }
 
@@ -178,7 +178,7 @@ export type HealthLevel = 'warn' | 'fail' | 'unknown';
 
 export interface Trouble {
   readonly level: HealthLevel;
-  /** One sentence that names the place and says how much is left. */
+  /** A sentence that names the place and says how much is left. */
   readonly message: string;
   /** Replaces the check's advice where the facts rule that out. */
   readonly advice?: Advice;
@@ -191,25 +191,30 @@ export interface Trouble {
   readonly isDueToMaintenance?: true;
 }
 
-export const warning = (says: string): Trouble => ({ level: 'warn', message: says });
-export const failure = (says: string): Trouble => ({ level: 'fail', message: says });
+export const warning = (message: string): Trouble => ({ level: 'warn', message });
+export const failure = (message: string): Trouble => ({ level: 'fail', message });
 
-/** Judges a reading that has succeeded. A failed one is a trouble of its own, and never counts as healthy. */
+/**
+ * Judges a reading that has succeeded. A failed reading is a trouble of its own, and never counts as healthy.
+ * @param description completes "Could not read …"
+ */
 export function judgeReading<T>(
   reading: FactOfSomeNodes<T>,
-  what: string,
+  description: string,
   judge: (value: T) => Trouble | null,
 ): Trouble | null {
   if (reading === DOES_NOT_APPLY) return null;
   if (reading.known) return judge(reading.value);
-  const message = `Could not read ${what}: ${reading.reason}.`;
+
+  const message = `Could not read ${description}: ${reading.reason}.`;
   return { level: 'unknown', message, ...(reading === NOT_READ && { wasNotAsked: true }) };
 }
 
 /** Returns the value of the first sample with this name and `type` label; unknown if there is none. */
 export function sampleValue(metrics: NodeFacts['metrics'], name: string, type?: string): FactOfSomeNodes<number> {
   if (metrics === DOES_NOT_APPLY || !metrics.known) return metrics;
-  const sample = metrics.value.find(one => one.name === name && one.labels['type'] === type);
+
+  const sample = metrics.value.find(metric => metric.name === name && metric.labels['type'] === type);
   return sample !== undefined && Number.isFinite(sample.value)
     ? knownValue(sample.value)
     : unknownWithReason(`they lack ${name}`);
@@ -263,7 +268,7 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
   /** When it warns and when it fails, in words for the manual. A check without `warnsWhen` cannot be accepted. */
   readonly warnsWhen?: string;
   readonly failsWhen?: string;
-  /** One sentence: why it matters. */
+  /** A single sentence. */
   readonly whyItMatters: string;
   /** The way to end the trouble, in one or two sentences. */
   readonly advice: Advice;
@@ -289,7 +294,7 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
   readonly alert?: (context: AlertContext) => AlertRule;
 }
 
-/** One trouble of a running cluster. Commands, gates, alerts and the manual all take it from `HEALTH_CHECKS`. */
+/** A trouble of a running cluster. Commands, gates, alerts and the manual all take it from `HEALTH_CHECKS`. */
 export type HealthCheck<Subject extends HealthSubject = HealthSubject> = {
   [S in Subject]: HealthCheckDefinition<S>;
 }[Subject];

@@ -56,8 +56,9 @@ export const judgeHealth = <S extends HealthSubject>(
 ): JudgedCheck[] =>
   checksOf(subject).flatMap(check => {
     if (!holdsFor(check.modes, cluster)) return [];
+
     // The check has this subject, so it takes these facts.
-    const judge = check.judge as ((own: FactsBySubject[S]) => Trouble | null) | undefined;
+    const judge = check.judge as ((facts: FactsBySubject[S]) => Trouble | null) | undefined;
     const trouble = judge?.(facts) ?? null;
     return trouble === null ? [] : [{ ...trouble, check }];
   });
@@ -68,6 +69,7 @@ export function judgeLoads(
   acceptedWarnings: readonly string[],
 ): JudgedCheck[] {
   if (!loads.known) return judgeHealth('load', loads);
+
   const accepted = acceptedLoadNames(acceptedWarnings);
   return loads.value.flatMap(load => (accepted.includes(load.name) ? [] : judgeHealth('load', knownValue(load))));
 }
@@ -78,6 +80,7 @@ export function judgeViews(
   acceptedWarnings: readonly string[],
 ): JudgedCheck[] {
   if (!views.known) return judgeHealth('view', views);
+
   const accepted = acceptedViewNames(acceptedWarnings);
   return views.value.flatMap(view => (accepted.includes(view.name) ? [] : judgeHealth('view', knownValue(view))));
 }
@@ -89,7 +92,7 @@ export const healthMetricNames = (kind: 'fe' | 'be'): string[] => [
 
 const SETTING_DEFAULTS: Readonly<Record<string, number>> = Object.assign(
   {},
-  ...HEALTH_CHECKS.flatMap(one => [one.settingDefaults, one.leaderSettingDefaults]),
+  ...HEALTH_CHECKS.flatMap(check => [check.settingDefaults, check.leaderSettingDefaults]),
 );
 
 /** The settings that checks of other nodes read of the leader. */
@@ -119,9 +122,11 @@ type SettingTexts = Readonly<Record<string, string>> | undefined;
 
 /** Returns the `runningSettingValue` of a node, from its own settings and those of the leader. */
 export const healthSettingReader =
-  (own: SettingTexts, ofLeader: SettingTexts): NodeFacts['runningSettingValue'] =>
-  name =>
-    healthSettingValue(name, (LEADER_SETTING_NAMES.has(name) ? ofLeader : own)?.[name]);
+  (nodeSettings: SettingTexts, leaderSettings: SettingTexts): NodeFacts['runningSettingValue'] =>
+  name => {
+    const settings = LEADER_SETTING_NAMES.has(name) ? leaderSettings : nodeSettings;
+    return healthSettingValue(name, settings?.[name]);
+  };
 
 /** Returns the facts of an FE or BE of which nothing was read. A caller replaces those that it has. */
 export const unreadNodeFacts = (address: string): FrontendFacts => ({

@@ -2,35 +2,44 @@
 import { type HealthCheck, judgeReading, type StoppedLoad, warning } from './health-check.ts';
 import { type Advice, manualWay } from './way-out.ts';
 
-const NAME = 'routine-load-paused';
+const LOAD_CHECK_NAME = 'routine-load-paused';
 const VIEW_CHECK_NAME = 'materialized-view-stale';
 
 export const UNKNOWN_PAUSE_REASON = 'StarRocks forgot the reason when the leader changed';
 
-const namesAfter = (check: string, acceptedWarnings: readonly string[]): string[] =>
+const namesAcceptedFor = (check: string, acceptedWarnings: readonly string[]): string[] =>
   acceptedWarnings.flatMap(entry => (entry.startsWith(`${check}/`) ? entry.slice(check.length + 1) : []));
 
 /** Returns the jobs, as `database.job`, that `accept_warnings` names as `routine-load-paused/database.job`. */
-export const acceptedLoadNames = (acceptedWarnings: readonly string[]): string[] => namesAfter(NAME, acceptedWarnings);
+export const acceptedLoadNames = (acceptedWarnings: readonly string[]): string[] =>
+  namesAcceptedFor(LOAD_CHECK_NAME, acceptedWarnings);
 
 /** The same for `materialized-view-stale/database.view`. */
 export const acceptedViewNames = (acceptedWarnings: readonly string[]): string[] =>
-  namesAfter(VIEW_CHECK_NAME, acceptedWarnings);
+  namesAcceptedFor(VIEW_CHECK_NAME, acceptedWarnings);
 
 /** A job may be without progress for this long, beyond its `max_batch_interval`. */
 export const STALLED_LOAD_MINUTES = 5;
 
-const TEXTS: Readonly<Record<StoppedLoad['state'], readonly [trouble: string, cure: string]>> = {
-  paused: ['is paused', 'Fix the cause, and run `RESUME ROUTINE LOAD`. After `recover`, that may load rows twice.'],
-  cancelled: ['was cancelled', 'Create it again.'],
-  stalled: ['does not keep up', 'Check that the BEs reach the source, and read `SHOW ROUTINE LOAD TASK`.'],
+const LOAD_TEXTS: Readonly<Record<StoppedLoad['state'], { readonly trouble: string; readonly cure: string }>> = {
+  paused: {
+    trouble: 'is paused',
+    cure: 'Fix the cause, and run `RESUME ROUTINE LOAD`. After `recover`, that may load rows twice.',
+  },
+  cancelled: { trouble: 'was cancelled', cure: 'Create it again.' },
+  stalled: {
+    trouble: 'does not keep up',
+    cure: 'Check that the BEs reach the source, and read `SHOW ROUTINE LOAD TASK`.',
+  },
 };
 
 const adviceFor = ({ name, state }: StoppedLoad): Advice =>
-  manualWay(`${TEXTS[state][1]} If this is on purpose, add \`${NAME}/${name}\` to \`accept_warnings\`.`);
+  manualWay(
+    `${LOAD_TEXTS[state].cure} If this is on purpose, add \`${LOAD_CHECK_NAME}/${name}\` to \`accept_warnings\`.`,
+  );
 
 export const STOPPED_LOAD: HealthCheck<'load'> = {
-  name: NAME,
+  name: LOAD_CHECK_NAME,
   subject: 'load',
   modes: 'both',
   healthyStateText: 'routine loads that run',
@@ -41,7 +50,9 @@ export const STOPPED_LOAD: HealthCheck<'load'> = {
   ),
   judge: reading =>
     judgeReading(reading, 'the routine loads', load => ({
-      ...warning(`The routine load ${load.name} ${TEXTS[load.state][0]}: ${load.reason || UNKNOWN_PAUSE_REASON}.`),
+      ...warning(
+        `The routine load ${load.name} ${LOAD_TEXTS[load.state].trouble}: ${load.reason || UNKNOWN_PAUSE_REASON}.`,
+      ),
       advice: adviceFor(load),
     })),
   alert: ({ metricSelector, acceptedWarnings }) => {
@@ -70,10 +81,10 @@ export const STOPPED_VIEW: HealthCheck<'view'> = {
   advice: manualWay('Fix the cause, and activate or refresh it.'),
   judge: reading =>
     judgeReading(reading, 'the materialized views', ({ name, state, reason }) => {
-      const [trouble, cure] =
-        state === 'inactive'
-          ? ['is inactive', 'ALTER MATERIALIZED VIEW … ACTIVE']
-          : ['failed to refresh', 'REFRESH MATERIALIZED VIEW'];
+      const isInactive = state === 'inactive';
+      const trouble = isInactive ? 'is inactive' : 'failed to refresh';
+      const cure = isInactive ? 'ALTER MATERIALIZED VIEW … ACTIVE' : 'REFRESH MATERIALIZED VIEW';
+
       return {
         ...warning(`The materialized view ${name} ${trouble}: ${reason}.`),
         advice: manualWay(

@@ -33,11 +33,11 @@ const CHANGED_FILE: HealthCheck<'machine'> = {
   judge: ({ address, mounts }) =>
     judgeReading(mounts, `the mounts of ${address}`, ({ changed }) => {
       const services = [...new Set(changed.map(({ service }) => service))];
-      const [service, ...others] = services;
+      const [service] = services;
       if (service === undefined) return null;
 
       const paths = joinWithAnd([...new Set(changed.map(({ path }) => path))]);
-      const restart = command('restart', { host: address, ...(others.length === 0 && { service }) });
+      const restart = command('restart', { host: address, ...(services.length === 1 && { service }) });
       return {
         ...warning(`${paths} on ${address} changed after the start of ${joinWithAnd(services)}.`),
         advice: way`Run ${restart}. No deploy restarts a node for this.`,

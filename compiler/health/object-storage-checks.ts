@@ -11,7 +11,10 @@ const BUCKET: HealthCheck<'bucket'> = {
   failsWhen: 'when a machine of the cluster cannot list the objects in the bucket, or when `diagnose` cannot write one',
   whyItMatters: 'Without its bucket, the cluster can neither write nor read beyond its caches.',
   advice: manualWay('Repair the storage, or deploy with new keys.'),
-  judge: ({ failure: found }) => found && { ...failure(found.message), advice: manualWay(found.hint) },
+  judge: facts => {
+    if (facts.failure === null) return null;
+    return { ...failure(facts.failure.message), advice: manualWay(facts.failure.hint) };
+  },
 };
 
 /** The highest score of any partition. Only the leader knows it; the other FEs report 0 (MetricRepo.java). */
@@ -39,11 +42,11 @@ const COMPACTION: HealthCheck<'fe'> = {
     judgeReading(sampleValue(metrics, COMPACTION_SCORE), `the metrics of the FE on ${address}`, score => {
       const slowdown = runningSettingValue('lake_ingest_slowdown_threshold');
       const bound = runningSettingValue('lake_compaction_score_upper_bound');
-      const above = (limit: number): string =>
+      const aboveLimitMessage = (limit: number): string =>
         `A partition has the compaction score ${formatCount(score)}, above the limit of ${formatCount(limit)}.`;
 
-      if (bound > 0 && score > bound) return failure(above(bound));
-      return score > slowdown ? warning(above(slowdown)) : null;
+      if (bound > 0 && score > bound) return failure(aboveLimitMessage(bound));
+      return score > slowdown ? warning(aboveLimitMessage(slowdown)) : null;
     }),
   alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksCompactionBehind',

@@ -1,11 +1,10 @@
+/** The health checks for troubles that a manual recovery can leave behind. */
 import { failure, type HealthCheck, judgeReading, type MetricSample, warning } from './health-check.ts';
 import { anyOf, byHand, command, manualWay, way } from './way-out.ts';
 
-/** The health checks for what a recovery by hand can leave behind. */
-
 const DELETE_AND_RESTART = way`${byHand('other', 'delete the line from `fe_conf`, and from conf/fe/fe.conf on that machine')}. Then run ${command('restart', { service: 'starrocks-fe' })}.`;
 
-/** Only this metric tells: each side's SHOW FRONTENDS may name the same leader (seen on real FEs). */
+/** Only this metric shows a second leader: each side's SHOW FRONTENDS may name the same leader (seen on real FEs). */
 export const callsItselfLeader = (metrics: readonly MetricSample[]): boolean =>
   metrics.some(({ name, labels, value }) => name === 'node_info' && labels['type'] === 'is_master' && value === 1);
 
@@ -22,9 +21,9 @@ const TWO_LEADERS: HealthCheck<'fe'> = {
   ),
   metricNames: ['node_info'],
   judge: ({ address, leaderAddresses }) =>
-    judgeReading(leaderAddresses, 'the roles of the FEs', all =>
-      all.length > 1 && all.includes(address)
-        ? failure(`The FEs on ${all.join(' and ')} each call themselves the leader.`)
+    judgeReading(leaderAddresses, 'the roles of the FEs', leaders =>
+      leaders.length > 1 && leaders.includes(address)
+        ? failure(`The FEs on ${leaders.join(' and ')} each call themselves the leader.`)
         : null,
     ),
 };
@@ -43,8 +42,10 @@ const RECOVERY_SETTING: HealthCheck<'fe'> = {
   switchNames: RECOVERY_SETTINGS,
   judge: ({ address, settingTexts }) =>
     judgeReading(settingTexts, `the settings of the FE on ${address}`, texts => {
-      const on = RECOVERY_SETTINGS.filter(name => texts[name] === 'true');
-      return on.length === 0 ? null : failure(`The FE on ${address} has ${on.join(' and ')} switched on.`);
+      const enabled = RECOVERY_SETTINGS.filter(name => texts[name] === 'true');
+      if (enabled.length === 0) return null;
+
+      return failure(`The FE on ${address} has ${enabled.join(' and ')} switched on.`);
     }),
 };
 

@@ -32,7 +32,7 @@ type Edit =
   | { readonly edit: 'revert-to-deployed' }
   | { readonly edit: 'revert-commit' | 'add-host' | 'remove-host' | 'replace-host' };
 
-/** One thing that a person does. */
+/** A single action of a person. */
 export type Remedy = RemedyPlace &
   (
     | {
@@ -64,11 +64,15 @@ export interface RemedyPhrase {
 
 /** A template tag that joins remedies and plain text into one phrase. */
 export function phrase(texts: TemplateStringsArray, ...parts: readonly (RemedyPhrase | string)[]): RemedyPhrase {
-  const text = parts.reduce<string>((before, part, at) => {
-    const words = typeof part === 'string' ? part : before.endsWith('. ') ? capitalize(part.text) : part.text;
-    return `${before}${words}${texts[at + 1]}`;
-  }, texts[0] ?? '');
-  return { text, remedies: parts.flatMap(part => (typeof part === 'string' ? [] : part.remedies)) };
+  let text = texts[0] ?? '';
+  for (const [index, part] of parts.entries()) {
+    if (typeof part === 'string') text += part;
+    else text += text.endsWith('. ') ? capitalize(part.text) : part.text;
+    text += texts[index + 1];
+  }
+
+  const remedies = parts.flatMap(part => (typeof part === 'string' ? [] : part.remedies));
+  return { text, remedies };
 }
 
 /**
@@ -78,7 +82,9 @@ export function phrase(texts: TemplateStringsArray, ...parts: readonly (RemedyPh
 export function way(texts: TemplateStringsArray, ...parts: readonly (RemedyPhrase | string)[]): Advice {
   const { text, remedies } = phrase(texts, ...parts);
   if (remedies.length === 0) throw new Error(`this is no way out: ${text}`);
-  return { hint: texts[0] === '' ? capitalize(text) : text, ways_out: [remedies] };
+
+  const beginsWithPart = texts[0] === '';
+  return { hint: beginsWithPart ? capitalize(text) : text, ways_out: [remedies] };
 }
 
 /** Joins alternatives, the best one first. A string is an explanation, and null is left out. */
@@ -93,7 +99,7 @@ export function anyOf(...parts: readonly (Advice | string | null)[]): Advice {
 /** Returns the advice with its edits and manual work at this machine, for a trouble that is reported elsewhere. */
 export const adviceAt = (host: string, { hint, ways_out }: Advice): Advice => ({
   hint,
-  ways_out: ways_out.map(remedies => remedies.map(one => ('run' in one ? one : { host, ...one }))),
+  ways_out: ways_out.map(remedies => remedies.map(remedy => ('run' in remedy ? remedy : { host, ...remedy }))),
 });
 
 export const worded = (remedy: Remedy, text: string): RemedyPhrase => ({ remedies: [remedy], text });
@@ -107,7 +113,8 @@ export function command(
   place: RemedyPlace = {},
   options?: Readonly<Record<string, string>>,
 ): RemedyPhrase {
-  return worded({ run, ...place, ...(options && { options }) }, quoteCommand(run, ...argumentsOf(place, options)));
+  const text = quoteCommand(run, ...argumentsOf(place, options));
+  return worded({ run, ...place, ...(options && { options }) }, text);
 }
 
 const argumentsOf = ({ host, service }: RemedyPlace, options?: Readonly<Record<string, string>>): string[] =>
