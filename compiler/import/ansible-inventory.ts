@@ -8,7 +8,7 @@ import {
   withAncestorGroups,
   withDescendantGroups,
 } from './inventory.ts';
-import type { ImportedKeyTracker } from './ledger.ts';
+import type { ImportedFileSetting, ImportedKeyTracker } from './ledger.ts';
 import {
   feRoleFromWord,
   ImportError,
@@ -33,21 +33,27 @@ const PLAYBOOK_VARIABLES: ReadonlySet<string> = new Set(
  */
 export function serversOfInventory(inventory: AnsibleInventory): ImportedServer[] {
   const roles = groupRoles([...inventory.groupsByName.values()]);
-  const found = [...inventory.machinesByName].map(([name, machine]) => ({
+  const machines = [...inventory.machinesByName].map(([name, machine]) => ({
     name,
     servers: serversOn(name, machine, inventory, roles),
   }));
-  const imported = new Set(found.filter(({ servers }) => servers.length > 0).map(({ name }) => name));
-  for (const group of inventory.groupsByName.values())
-    if (!withAncestorGroups([group]).some(one => roles.has(one))) noteGroup(group, imported, inventory.keyTracker);
-  return found.flatMap(({ servers }) => servers);
+  const importedNames = new Set(machines.filter(({ servers }) => servers.length > 0).map(({ name }) => name));
+
+  for (const group of inventory.groupsByName.values()) {
+    const hasRole = withAncestorGroups([group]).some(ancestor => roles.has(ancestor));
+    if (!hasRole) noteGroupWithoutRole(group, importedNames, inventory.keyTracker);
+  }
+
+  return machines.flatMap(({ servers }) => servers);
 }
+
+type RolesByGroup = ReadonlyMap<InventoryGroup, ImportedRole>;
 
 function serversOn(
   name: string,
   machine: InventoryMachine,
   inventory: AnsibleInventory,
-  roles: ReadonlyMap<InventoryGroup, ImportedRole>,
+  roles: RolesByGroup,
 ): ImportedServer[] {
   const { keyTracker } = inventory;
   const groups = inventory.groupsOf(machine);
@@ -57,59 +63,75 @@ function serversOn(
     if (role !== undefined) origins.set(role, originIn(group, machine));
   }
   if (origins.size === 0) return [];
-  // Keep the settings of roles apart: `log_dir` of the FE group does not apply to a BE on the same machine. Only the
-  // `ansible_` connection variables apply to both.
-  const settingsOf = (role: ImportedRole) =>
-    [
-      ...machine.variables,
-      ...groups.flatMap(group => {
-        const kinds = withAncestorGroups([group])
-          .flatMap(one => roles.get(one) ?? [])
-          .map(nodeKindOfRole);
-        const isOwn = kinds.length === 0 || kinds.includes(nodeKindOfRole(role));
-        return group.variables.filter(one => isOwn || one.name.startsWith('ansible_'));
-      }),
-    ].filter(one => !PLAYBOOK_VARIABLES.has(one.name));
-  const host =
-    keyTracker.take(settingsOf('fe'), ['ansible_host', 'ansible_ssh_host'], text => text || undefined) ?? name;
+
+  const feSettings = settingsForRole('fe', machine, groups, roles);
+  const host = keyTracker.take(feSettings, ['ansible_host', 'ansible_ssh_host'], text => text || undefined) ?? name;
   if (host.includes('{{'))
     throw new ImportError(`The address of ${name} is an Ansible template. Write the address itself.`);
-  const own = [...origins.keys()].some(isFeRole)
-    ? keyTracker.take(settingsOf('fe'), ['role', 'fe_role'], feRoleFromWord)
-    : undefined;
-  if (own !== undefined && !origins.has(own)) origins.set(own, 'its variable for the role');
-  const [fe, other] = (['observer', 'leader', 'follower', 'fe'] as const).filter(role => origins.has(role));
-  if (fe === 'observer' && other !== undefined && other !== 'fe')
+
+  const hasFe = [...origins.keys()].some(isFeRole);
+  const variableRole = hasFe ? keyTracker.take(feSettings, ['role', 'fe_role'], feRoleFromWord) : undefined;
+  if (variableRole !== undefined && !origins.has(variableRole)) origins.set(variableRole, 'its variable for the role');
+
+  const [feRole, secondFeRole] = (['observer', 'leader', 'follower', 'fe'] as const).filter(role => origins.has(role));
+  if (feRole === 'observer' && secondFeRole !== undefined && secondFeRole !== 'fe')
     throw new ImportError(
-      `${name} is an observer and a ${other}, but a machine carries one FE. Remove it from one group.`,
+      `${name} is an observer and a ${secondFeRole}, but a machine carries one FE. Remove it from one group.`,
     );
-  return [fe ?? 'fe', 'be' as const, 'cn' as const].flatMap(role => {
-    const origin = origins.get(role);
-    return origin === undefined
-      ? []
-      : [{ role, address: parseIpAddress(host) ?? host, sourceSection: origin, settings: settingsOf(role) }];
+
+  const address = parseIpAddress(host) ?? host;
+  return [feRole ?? 'fe', 'be' as const, 'cn' as const].flatMap(role => {
+    const sourceSection = origins.get(role);
+    if (sourceSection === undefined) return [];
+    return [{ role, address, sourceSection, settings: settingsForRole(role, machine, groups, roles) }];
   });
+}
+
+/**
+ * Returns the variables that apply to one node of a machine. `log_dir` of the FE group does not apply to a BE on the
+ * same machine. Only the `ansible_` connection variables apply to both.
+ * @param groups all groups of the machine, in the order of precedence
+ */
+function settingsForRole(
+  role: ImportedRole,
+  machine: InventoryMachine,
+  groups: readonly InventoryGroup[],
+  roles: RolesByGroup,
+): ImportedFileSetting[] {
+  const groupVariables = groups.flatMap(group => {
+    const kinds = withAncestorGroups([group])
+      .flatMap(ancestor => roles.get(ancestor) ?? [])
+      .map(nodeKindOfRole);
+    const appliesToRole = kinds.length === 0 || kinds.includes(nodeKindOfRole(role));
+    return group.variables.filter(({ name }) => appliesToRole || name.startsWith('ansible_'));
+  });
+
+  return [...machine.variables, ...groupVariables].filter(({ name }) => !PLAYBOOK_VARIABLES.has(name));
 }
 
 /** Returns `group fe`, or `group ssd in be` for a machine that is in a child group. */
 function originIn(group: InventoryGroup, { groups }: InventoryMachine): string {
-  const child = groups.has(group) ? undefined : [...groups].find(one => withAncestorGroups([one]).includes(group));
+  if (groups.has(group)) return `group ${group.name}`;
+
+  const child = [...groups].find(ownGroup => withAncestorGroups([ownGroup]).includes(group));
   return child === undefined ? `group ${group.name}` : `group ${child.name} in ${group.name}`;
 }
 
 /** Reports a group without a role, and those of its machines that no other group imports. */
-function noteGroup(
+function noteGroupWithoutRole(
   { name, ownMachineNames }: InventoryGroup,
-  imported: ReadonlySet<string>,
-  ledger: ImportedKeyTracker,
+  importedNames: ReadonlySet<string>,
+  keyTracker: ImportedKeyTracker,
 ): void {
-  const lost = [...ownMachineNames].filter(machine => !imported.has(machine));
+  const lost = [...ownMachineNames].filter(machine => !importedNames.has(machine));
+  const isImplicit = name === 'all' || name === 'ungrouped';
+
   if (lost.length > 0)
-    ledger.note(
+    keyTracker.note(
       `Not imported: ${lost.join(', ')} of the group ${name}. To import a group, make it a child of fe, observer, be or cn.`,
     );
-  else if (ownMachineNames.size > 0 && name !== 'all' && name !== 'ungrouped')
-    ledger.enter({ section: 'the groups', machine: null }, { [name]: null });
+  else if (ownMachineNames.size > 0 && !isImplicit)
+    keyTracker.enter({ section: 'the groups', machine: null }, { [name]: null });
 }
 
 /** Words in the name of a group that say nothing about its machines. */
@@ -136,134 +158,168 @@ interface RoleGroup {
   readonly starRocksLikelihood: 'starrocks' | 'likely' | 'common';
 }
 
-function roleGroup(group: InventoryGroup): RoleGroup[] {
+/** Returns null if the group has no machines, or if its name does not give exactly one role. */
+function asRoleGroup(group: InventoryGroup): RoleGroup | null {
   const words = group.name
     .replace(/^starrocks/i, '')
     .split(/[._-]/)
     .filter(word => !FILLER.test(word));
-  const ofRoles = words.filter(word => roleFromWord(word) !== undefined);
-  const roles = ofRoles.flatMap(word => roleFromWord(word) ?? []);
+  const roleWords = words.filter(word => roleFromWord(word) !== undefined);
+  const roles = roleWords.flatMap(word => roleFromWord(word) ?? []);
+
   // If the name has two FE roles, as `fe_observer` does, take the more specific one.
-  const [role, other] = roles.length === 2 && roles.every(isFeRole) ? roles.filter(one => one !== 'fe') : roles;
-  if (role === undefined || other !== undefined || machinesOfGroups([group]).size === 0) return [];
-  const others = words.filter(word => !ofRoles.includes(word));
-  const isMarked = withAncestorGroups([group]).some(({ name }) => STARROCKS.test(name));
-  return [
-    {
-      group,
-      role,
-      clusterNamePart: others.map(word => `${word.toLowerCase()}_`).join(''),
-      hasWordsAfterRole: words.slice(others.length).some(word => others.includes(word)),
-      starRocksLikelihood: isMarked
-        ? 'starrocks'
-        : ofRoles.every(word => GENERIC_GROUP_NAME.test(word))
-          ? 'common'
-          : 'likely',
-    },
-  ];
+  const hasTwoFeRoles = roles.length === 2 && roles.every(isFeRole);
+  const [role, secondRole] = hasTwoFeRoles ? roles.filter(feRole => feRole !== 'fe') : roles;
+  if (role === undefined || secondRole !== undefined || machinesOfGroups([group]).size === 0) return null;
+
+  const otherWords = words.filter(word => !roleWords.includes(word));
+  return {
+    group,
+    role,
+    clusterNamePart: otherWords.map(word => `${word.toLowerCase()}_`).join(''),
+    hasWordsAfterRole: words.slice(otherWords.length).some(word => otherWords.includes(word)),
+    starRocksLikelihood: likelihoodOf(group, roleWords),
+  };
+}
+
+function likelihoodOf(group: InventoryGroup, roleWords: readonly string[]): RoleGroup['starRocksLikelihood'] {
+  if (withAncestorGroups([group]).some(({ name }) => STARROCKS.test(name))) return 'starrocks';
+  return roleWords.every(word => GENERIC_GROUP_NAME.test(word)) ? 'common' : 'likely';
 }
 
 /**
  * Finds the groups of an inventory that describe the cluster, and the role of each.
  * @throws ImportError if the groups can be read in two ways
  */
-function groupRoles(groups: readonly InventoryGroup[]): Map<InventoryGroup, ImportedRole> {
-  const named = groups.flatMap(roleGroup);
-  const all = withoutOtherPrograms(
-    named.filter(one => !one.hasWordsAfterRole || isWholeCluster(one.clusterNamePart, named)),
+function groupRoles(groups: readonly InventoryGroup[]): RolesByGroup {
+  const roleGroups = groups.flatMap(group => asRoleGroup(group) ?? []);
+  const plausibleGroups = roleGroups.filter(
+    ({ hasWordsAfterRole, clusterNamePart }) => !hasWordsAfterRole || isWholeCluster(clusterNamePart, roleGroups),
   );
-  const cluster = onlyCluster(all);
-  const chosen = all.filter(one => one.clusterNamePart === cluster);
-  refuseClustersWithin(chosen, named);
-  refuseRivals(chosen, all);
+  const candidates = withoutOtherPrograms(plausibleGroups);
+
+  const cluster = onlyCluster(candidates);
+  const chosen = candidates.filter(({ clusterNamePart }) => clusterNamePart === cluster);
+  refuseClustersWithin(chosen, roleGroups);
+  refuseRivals(chosen, candidates);
+
   return new Map(chosen.map(({ group, role }) => [group, role]));
 }
 
 /** Whether the inventory has both an FE group and a BE or CN group for this cluster prefix, such as `prod_`. */
-const isWholeCluster = (cluster: string, all: readonly RoleGroup[]): boolean =>
-  new Set(all.filter(one => one.clusterNamePart === cluster).map(({ role }) => isFeRole(role))).size === 2;
+function isWholeCluster(cluster: string, roleGroups: readonly RoleGroup[]): boolean {
+  const roles = roleGroups.filter(({ clusterNamePart }) => clusterNamePart === cluster).map(({ role }) => role);
+  return roles.some(isFeRole) && !roles.every(isFeRole);
+}
 
 const kindOf = ({ role }: RoleGroup): string => (isFeRole(role) && role !== 'observer' ? 'fe' : role);
 
-/** Tells whether a group has a machine that none of the others has. */
-function addsTo(others: readonly RoleGroup[], { group }: RoleGroup): boolean {
-  const known = machinesOfGroups(others.map(one => one.group));
-  return [...machinesOfGroups([group])].some(machine => !known.has(machine));
+/** Whether a group stands for all nodes of its kind, as `fe` and `be` do, and not for a part, as `follower` does. */
+const coversItsKind = ({ role }: RoleGroup): boolean => role === 'fe' || !isFeRole(role);
+
+/** Whether a group has a machine that none of the other groups has. */
+function hasMachinesOutside({ group }: RoleGroup, otherGroups: readonly RoleGroup[]): boolean {
+  const otherMachines = machinesOfGroups(otherGroups.map(otherGroup => otherGroup.group));
+  return [...machinesOfGroups([group])].some(machine => !otherMachines.has(machine));
 }
 
 /**
  * Drops groups that belong to other programs. Next to `starrocks_fe`, a group `frontend` with other machines holds web
  * servers, so `backend` holds no BEs either.
  */
-function withoutOtherPrograms(all: readonly RoleGroup[]): readonly RoleGroup[] {
-  const ours = all.filter(({ starRocksLikelihood }) => starRocksLikelihood === 'starrocks');
-  const oursLike = (one: RoleGroup): RoleGroup[] => ours.filter(other => kindOf(other) === kindOf(one));
-  const doubtful = all.filter(one => one.starRocksLikelihood === 'common' && addsTo(oursLike(one), one));
-  const isForeign = doubtful.some(one => oursLike(one).some(({ role }) => role === 'fe' || !isFeRole(role)));
-  return isForeign || ours.some(({ clusterNamePart }) => isWholeCluster(clusterNamePart, ours))
-    ? all.filter(one => !doubtful.includes(one))
-    : all;
+function withoutOtherPrograms(roleGroups: readonly RoleGroup[]): readonly RoleGroup[] {
+  const sureGroups = roleGroups.filter(({ starRocksLikelihood }) => starRocksLikelihood === 'starrocks');
+  const sureGroupsLike = (group: RoleGroup): RoleGroup[] =>
+    sureGroups.filter(sureGroup => kindOf(sureGroup) === kindOf(group));
+  const doubtful = roleGroups.filter(
+    group => group.starRocksLikelihood === 'common' && hasMachinesOutside(group, sureGroupsLike(group)),
+  );
+
+  const hasForeignGroup = doubtful.some(group => sureGroupsLike(group).some(coversItsKind));
+  const hasSureCluster = sureGroups.some(({ clusterNamePart }) => isWholeCluster(clusterNamePart, sureGroups));
+  if (!hasForeignGroup && !hasSureCluster) return roleGroups;
+
+  return roleGroups.filter(group => !doubtful.includes(group));
 }
 
-function onlyCluster(all: readonly RoleGroup[]): string | undefined {
-  const ofFes = all.filter(({ role }) => isFeRole(role));
+/**
+ * Returns the `clusterNamePart` of the inventory's cluster; undefined if it has no FE group.
+ * @throws ImportError if the FE groups belong to two clusters
+ */
+function onlyCluster(candidates: readonly RoleGroup[]): string | undefined {
+  const allFeGroups = candidates.filter(({ role }) => isFeRole(role));
   // `[master]` may belong to another program, so it identifies the cluster only if no other FE group does.
-  const fes = ofFes.some(({ role }) => role !== 'leader') ? ofFes.filter(({ role }) => role !== 'leader') : ofFes;
+  const withoutLeaders = allFeGroups.filter(({ role }) => role !== 'leader');
+  const feGroups = withoutLeaders.length > 0 ? withoutLeaders : allFeGroups;
+
   // Ignore a group whose prefix only extends another's: `scale_fe` beside `fe` is not a second cluster.
-  const [first, ...others] = fes.filter(
-    one =>
-      !fes.some(
-        ({ clusterNamePart }) =>
-          clusterNamePart !== one.clusterNamePart && one.clusterNamePart.startsWith(clusterNamePart),
-      ),
-  );
-  const other = others.find(({ clusterNamePart }) => clusterNamePart !== first?.clusterNamePart);
-  if (first !== undefined && other !== undefined) throw twoClusters(first.group.name, other.group.name);
-  return first?.clusterNamePart;
+  const extendsAnotherPrefix = (prefix: string): boolean =>
+    feGroups.some(({ clusterNamePart }) => clusterNamePart !== prefix && prefix.startsWith(clusterNamePart));
+  const [first, ...furtherGroups] = feGroups.filter(({ clusterNamePart }) => !extendsAnotherPrefix(clusterNamePart));
+  if (first === undefined) return undefined;
+
+  const second = furtherGroups.find(({ clusterNamePart }) => clusterNamePart !== first.clusterNamePart);
+  if (second !== undefined) throw twoClusters(first.group.name, second.group.name);
+  return first.clusterNamePart;
 }
 
 /**
  * Throws if an FE group contains the FEs of several clusters. Inventories have such groups when their playbook is run
  * on one cluster at a time.
  */
-function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly RoleGroup[]): void {
-  const fes = chosen.filter(({ role }) => isFeRole(role));
-  for (const { group } of fes) {
+function refuseClustersWithin(chosen: readonly RoleGroup[], roleGroups: readonly RoleGroup[]): void {
+  const feGroups = chosen.filter(({ role }) => isFeRole(role));
+  for (const { group } of feGroups) {
     const [first, second] = group.listingParentNames;
     if (first !== undefined && second !== undefined) throw twoClusters(first, second);
   }
-  const within = withDescendantGroups(fes.map(({ group }) => group));
-  const parts = named.filter(one => kindOf(one) === 'fe' && within.includes(one.group) && !chosen.includes(one));
-  const whole = parts.find(({ clusterNamePart }) => isWholeCluster(clusterNamePart, named));
-  const other = parts.find(({ clusterNamePart }) => clusterNamePart !== whole?.clusterNamePart);
-  if (whole !== undefined && other !== undefined) throw twoClusters(whole.group.name, other.group.name);
+
+  const descendants = withDescendantGroups(feGroups.map(({ group }) => group));
+  const subgroups = roleGroups.filter(
+    roleGroup => kindOf(roleGroup) === 'fe' && descendants.includes(roleGroup.group) && !chosen.includes(roleGroup),
+  );
+  const first = subgroups.find(({ clusterNamePart }) => isWholeCluster(clusterNamePart, roleGroups));
+  if (first === undefined) return;
+
+  const second = subgroups.find(({ clusterNamePart }) => clusterNamePart !== first.clusterNamePart);
+  if (second !== undefined) throw twoClusters(first.group.name, second.group.name);
 }
 
 const OWNER_CONFIDENCE = ['common', 'likely', 'starrocks'];
+
+const confidenceOf = ({ starRocksLikelihood }: RoleGroup): number => OWNER_CONFIDENCE.indexOf(starRocksLikelihood);
 
 /**
  * Throws if a vaguely named group, such as `backend`, has machines that a clearly named group of the same role, such as
  * `starrocks_be`, lacks. Those machines may belong to another program.
  */
-function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): void {
-  const isWhole = ({ role }: RoleGroup): boolean => role === 'fe' || !isFeRole(role);
-  for (const one of chosen) {
-    const clearer = all.filter(other => {
-      if (other === one || kindOf(other) !== kindOf(one) || !isWhole(other)) return false;
-      const isClearer =
-        OWNER_CONFIDENCE.indexOf(other.starRocksLikelihood) > OWNER_CONFIDENCE.indexOf(one.starRocksLikelihood);
-      if (chosen.includes(other)) return isClearer || (one.starRocksLikelihood === 'common' && one.role === 'leader');
-      // A `scale_` group causes no conflict: StarRocks' own playbooks list machines that are yet to be added in
-      // `scale_fe` and `scale_be`.
-      return isClearer && isWholeCluster(other.clusterNamePart, all) && !other.clusterNamePart.endsWith('scale_');
-    });
-    const [rival] = clearer;
-    const parts = one.role === 'leader' ? chosen.filter(({ role }) => role === 'follower') : [];
-    if (rival !== undefined && addsTo([...clearer, ...parts], one))
+function refuseRivals(chosen: readonly RoleGroup[], candidates: readonly RoleGroup[]): void {
+  for (const suspect of chosen) {
+    const rivals = rivalsOf(suspect, chosen, candidates);
+    const [rival] = rivals;
+    const followerGroups = suspect.role === 'leader' ? chosen.filter(({ role }) => role === 'follower') : [];
+
+    if (rival !== undefined && hasMachinesOutside(suspect, [...rivals, ...followerGroups]))
       throw new ImportError(
-        `The group ${one.group.name} has machines that ${rival.group.name} has not, and may belong to another program. Make it a child of ${rival.group.name}, or copy the groups of the cluster into a file of their own.`,
+        `The group ${suspect.group.name} has machines that ${rival.group.name} has not, and may belong to another program. Make it a child of ${rival.group.name}, or copy the groups of the cluster into a file of their own.`,
       );
   }
+}
+
+/** Returns the groups of the suspect's kind that belong to StarRocks more surely than the suspect does. */
+function rivalsOf(suspect: RoleGroup, chosen: readonly RoleGroup[], candidates: readonly RoleGroup[]): RoleGroup[] {
+  const isVagueLeaderGroup = suspect.starRocksLikelihood === 'common' && suspect.role === 'leader';
+
+  return candidates.filter(rival => {
+    if (rival === suspect || kindOf(rival) !== kindOf(suspect) || !coversItsKind(rival)) return false;
+
+    const isClearer = confidenceOf(rival) > confidenceOf(suspect);
+    if (chosen.includes(rival)) return isClearer || isVagueLeaderGroup;
+
+    // A `scale_` group causes no conflict: StarRocks' own playbooks list machines that are yet to be added in
+    // `scale_fe` and `scale_be`.
+    return isClearer && isWholeCluster(rival.clusterNamePart, candidates) && !rival.clusterNamePart.endsWith('scale_');
+  });
 }
 
 const twoClusters = (first: string, second: string): ImportError =>

@@ -17,20 +17,22 @@ interface EnvFile {
   readonly ignoredLineNumbers: readonly number[];
 }
 
-const assignment = /^\s*(?:(?:export|set)\s+)?([A-Za-z_]\w*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
+const ASSIGNMENT = /^\s*(?:(?:export|set)\s+)?([A-Za-z_]\w*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
 
 /** Removes a trailing comment. As in a shell and in Compose, a `#` inside a word does not begin one. */
 const withoutComment = (text: string): string => ` ${text}`.replace(/\s#.*$/, '').trim();
 
-const kinds: readonly (readonly [keys: RegExp, kind: string])[] = [
+const VALUE_KINDS: readonly (readonly [keys: RegExp, kind: string])[] = [
   [/^(MASTER_HOST|MASTER_FE_HOST|LOCAL_HOST|HOST_IP|FE_HOST)$/, 'address'],
   [/_(PORT|NUM|INDEX)$/, 'whole'],
 ];
 
 /** Converts an address or number to its canonical spelling, so that two spellings of one value compare as equal. */
 function normalizeEnvValue(key: string, text: string): string {
-  const kind = kinds.find(([keys]) => keys.test(key))?.[1];
-  return (kind === undefined ? undefined : normalizeValueOfKind(kind, normalizeToAscii(text))) ?? text;
+  const kind = VALUE_KINDS.find(([keys]) => keys.test(key))?.[1];
+  if (kind === undefined) return text;
+
+  return normalizeValueOfKind(kind, normalizeToAscii(text)) ?? text;
 }
 
 /**
@@ -52,18 +54,23 @@ export function parseEnvFile(file: string, text: string): EnvFile {
   const values: Record<string, string> = Object.create(null);
   const lineNumbers: Record<string, number> = Object.create(null);
   const ignoredLineNumbers: number[] = [];
-  for (const [index, line] of text
-    .replace(/^\uFEFF/, '')
-    .split(/\r?\n/)
-    .entries()) {
-    const [whole, key = '', double, single, plain] = assignment.exec(normalizePunctuation(line)) ?? [];
-    const replaced = lineNumbers[key];
-    if (replaced !== undefined) ignoredLineNumbers.push(replaced);
-    if (whole !== undefined) {
-      values[key] = normalizeEnvValue(key, double ?? single ?? withoutComment(plain ?? ''));
-      lineNumbers[key] = index + 1;
-    } else if (!/^\s*(#|$)/.test(line)) ignoredLineNumbers.push(index + 1);
+
+  const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
+  for (const [index, line] of lines.entries()) {
+    const match = ASSIGNMENT.exec(normalizePunctuation(line));
+    if (match === null) {
+      const isCommentOrEmpty = /^\s*(#|$)/.test(line);
+      if (!isCommentOrEmpty) ignoredLineNumbers.push(index + 1);
+      continue;
+    }
+
+    const [, key = '', doubleQuoted, singleQuoted, plain = ''] = match;
+    const replacedLineNumber = lineNumbers[key];
+    if (replacedLineNumber !== undefined) ignoredLineNumbers.push(replacedLineNumber);
+    values[key] = normalizeEnvValue(key, doubleQuoted ?? singleQuoted ?? withoutComment(plain));
+    lineNumbers[key] = index + 1;
   }
+
   return { file, values: { ...values }, lineNumbersByKey: { ...lineNumbers }, ignoredLineNumbers };
 }
 
@@ -86,12 +93,16 @@ const envValuesInFiles = (files: readonly EnvFile[], ...keys: readonly string[])
  * Returns the first of the values, which should all be equal, or undefined if there are none.
  * @param problems receives a sentence about the first two files that disagree, with their values
  */
-function consistentEnvValue(all: readonly EnvValueInFile[], problems: string[]): string | undefined {
-  const [first] = all;
-  const other = all.find(({ value }) => value !== first?.value);
-  if (first !== undefined && other !== undefined)
-    problems.push(`${first.file} and ${other.file} disagree: ${describeClaim(first)}, and ${describeClaim(other)}.`);
-  return first?.value;
+function consistentEnvValue(claims: readonly EnvValueInFile[], problems: string[]): string | undefined {
+  const [first] = claims;
+  if (first === undefined) return undefined;
+
+  const differing = claims.find(({ value }) => value !== first.value);
+  if (differing !== undefined)
+    problems.push(
+      `${first.file} and ${differing.file} disagree: ${describeClaim(first)}, and ${describeClaim(differing)}.`,
+    );
+  return first.value;
 }
 
 const describeClaim = ({ file, key, value, isDefault }: EnvValueInFile): string =>
@@ -100,14 +111,15 @@ const describeClaim = ({ file, key, value, isDefault }: EnvValueInFile): string 
 /**
  * Does the same as `consistentEnvValue` for whole numbers. Any other value is a problem, and the result is undefined.
  */
-function consistentEnvNumber(all: readonly EnvValueInFile[], problems: string[]): number | undefined {
-  const bad = all.find(({ value }) => !/^[0-9]{1,9}$/.test(value));
-  if (bad === undefined) {
-    const value = consistentEnvValue(all, problems);
-    return value === undefined ? undefined : Number(value);
+function consistentEnvNumber(claims: readonly EnvValueInFile[], problems: string[]): number | undefined {
+  const invalid = claims.find(({ value }) => !/^[0-9]{1,9}$/.test(value));
+  if (invalid !== undefined) {
+    problems.push(`${invalid.file}: ${invalid.key} is "${invalid.value}", but should be a number.`);
+    return undefined;
   }
-  problems.push(`${bad.file}: ${bad.key} is "${bad.value}", but should be a number.`);
-  return undefined;
+
+  const value = consistentEnvValue(claims, problems);
+  return value === undefined ? undefined : Number(value);
 }
 
 type ContainerEnv = Readonly<Record<string, string>>;
@@ -140,14 +152,17 @@ function describeUnimportedLines(
 ): string[] {
   const keys = Object.entries(lineNumbersByKey);
   if (keys.length === 0 && ignoredLineNumbers.length === 0) return [`${file} has no settings, so the defaults apply.`];
-  const others = keys.filter(([key]) => !used.has(key)).map(([key, line]): [number, string] => [line, key]);
-  const all = [
-    ...others,
-    ...ignoredLineNumbers.map((line): [number, string] => [line, 'not KEY=value, or written again below']),
+
+  const unimported = [
+    ...keys.filter(([key]) => !used.has(key)).map(([key, line]) => ({ line, label: key })),
+    ...ignoredLineNumbers.map(line => ({ line, label: 'not KEY=value, or written again below' })),
   ];
-  if (all.length === 0) return [];
-  const named = all.toSorted(([a], [b]) => a - b).map(([line, what]) => `line ${line} (${what})`);
-  return [`${file}: not imported: ${named.join(', ')}.`];
+  if (unimported.length === 0) return [];
+
+  const descriptions = unimported
+    .toSorted((a, b) => a.line - b.line)
+    .map(({ line, label }) => `line ${line} (${label})`);
+  return [`${file}: not imported: ${descriptions.join(', ')}.`];
 }
 
 interface TextFile {
@@ -204,46 +219,55 @@ export function importEnvFiles(
   overrides: ImportOverrides = {},
 ): ImportResult {
   const problems: string[] = [];
-  const machines = hosts.map(host => machineOf(host, problems));
-  const conf = machines.find(({ appEnv }) => isConfFileText(appEnv));
-  if (conf !== undefined) {
-    const way =
-      'Import the running cluster with --from ADDRESS, or paste these lines below `fe_conf` or `be_conf` in cluster.yaml.';
-    return {
-      clusterYaml: null,
-      problems: [`${conf.appEnv.file} is a conf file of StarRocks, which names no machines. ${way}`],
-    };
-  }
+  const machines = hosts.map(host => readMachine(host, problems));
+  const confFile = machines.map(({ appEnv }) => appEnv).find(isConfFileText);
+  if (confFile !== undefined) return { clusterYaml: null, problems: [confFileProblem(confFile)] };
+
   const files = machines.flatMap(({ appEnv, fe, be }) => [appEnv, ...(fe === null ? [] : [fe]), ...be]);
   const master = consistentEnvValue(envValuesInFiles(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
   if (master === undefined)
     problems.push(`MASTER_HOST is missing in ${hosts.map(({ appEnv }) => appEnv.file).join(', ')}.`);
-  const replication = consistentEnvNumber(envValuesInFiles(files, 'DEFAULT_REPLICATION_NUM'), problems);
-  const kafka = consistentEnvValue(envValuesInFiles(files, 'KAFKA_HOST'), problems);
+
+  const replicas = consistentEnvNumber(envValuesInFiles(files, 'DEFAULT_REPLICATION_NUM'), problems);
+  const kafkaHost = consistentEnvValue(envValuesInFiles(files, 'KAFKA_HOST'), problems);
   const name = consistentEnvValue(envValuesInFiles(files, 'CLUSTER'), problems);
   const fePorts = portsOfFes(machines, problems);
   const addresses = addressesOf(machines, master, problems);
-  const found = machines.map((machine, index) => ({
-    entry: { address: addresses[index], ...entryOf(machine, problems) },
+  const importedHosts = machines.map((machine, index) => ({
+    entry: { address: addresses[index], ...hostEntryOf(machine, problems) },
     origins: originsOf(machine),
   }));
   if (master === undefined || problems.length > 0) return { clusterYaml: null, problems: [...new Set(problems)] };
+
   const cluster = {
     headerComment: title(version),
     name,
     version,
     master_host: master,
-    replicas: replication,
-    kafka_host: kafka,
+    replicas,
+    kafka_host: kafkaHost,
     fe_ports: fePorts,
-    hosts: found,
-    notes: machines.flatMap(({ appEnv, fe, be, fe_env, be_env }) => [
-      ...describeUnimportedLines(appEnv, usedKeys.appEnv),
-      ...(fe === null ? [] : describeUnimportedLines(fe, new Set([...usedKeys.fe, ...Object.keys(fe_env)]))),
-      ...be.flatMap(file => describeUnimportedLines(file, new Set([...usedKeys.be, ...Object.keys(be_env)]))),
-    ]),
+    hosts: importedHosts,
+    notes: machines.flatMap(unimportedLineNotes),
   };
   return writeClusterYaml(cluster, overrides);
+}
+
+function unimportedLineNotes({ appEnv, fe, be, fe_env, be_env }: Machine): string[] {
+  const usedFeKeys = new Set([...usedKeys.fe, ...Object.keys(fe_env)]);
+  const usedBeKeys = new Set([...usedKeys.be, ...Object.keys(be_env)]);
+
+  return [
+    ...describeUnimportedLines(appEnv, usedKeys.appEnv),
+    ...(fe === null ? [] : describeUnimportedLines(fe, usedFeKeys)),
+    ...be.flatMap(file => describeUnimportedLines(file, usedBeKeys)),
+  ];
+}
+
+function confFileProblem({ file }: EnvFile): string {
+  const hint =
+    'Import the running cluster with --from ADDRESS, or paste these lines below `fe_conf` or `be_conf` in cluster.yaml.';
+  return `${file} is a conf file of StarRocks, which names no machines. ${hint}`;
 }
 
 const isConfFileText = ({ values }: EnvFile): boolean =>
@@ -256,75 +280,95 @@ const isConfFileText = ({ values }: EnvFile): boolean =>
 export const serviceOfEnvFile = (file: string): string | undefined =>
   /(?:^|[/\\])starrocks-(fe|be(?:-[1-9][0-9]*)?)\.env(?:\.txt)?$/i.exec(file)?.[1]?.toLowerCase();
 
-function machineOf({ appEnv, serviceEnvs }: HostEnvFiles, problems: string[]): Machine {
-  const of = (name: string): EnvFile | null => {
-    const found = serviceEnvs.find(({ file }) => serviceOfEnvFile(file) === name);
-    return found === undefined ? null : parseEnvFile(found.file, found.text);
+function readMachine({ appEnv, serviceEnvs }: HostEnvFiles, problems: string[]): Machine {
+  const parseServiceEnv = (service: string): EnvFile | null => {
+    const source = serviceEnvs.find(({ file }) => serviceOfEnvFile(file) === service);
+    return source === undefined ? null : parseEnvFile(source.file, source.text);
   };
-  const bes = serviceEnvs.filter(({ file }) => serviceOfEnvFile(file)?.startsWith('be')).length;
-  const be = Array.from({ length: bes }, (_, index) => of(index === 0 ? 'be' : `be-${index}`));
-  const gap = be.indexOf(null);
+
+  const backendCount = serviceEnvs.filter(({ file }) => serviceOfEnvFile(file)?.startsWith('be')).length;
+  const instances = Array.from({ length: backendCount }, (_, index) =>
+    parseServiceEnv(index === 0 ? 'be' : `be-${index}`),
+  );
+  const gap = instances.indexOf(null);
   if (gap >= 0)
     problems.push(
       `Beside ${appEnv.file}, starrocks-be${gap === 0 ? '' : `-${gap}`}.env is missing, but a later instance has its file.`,
     );
-  const found = { fe: of('fe'), be: be.flatMap(file => file ?? []) };
+
+  const fe = parseServiceEnv('fe');
+  const be = instances.filter(file => file !== null);
   return {
     appEnv: parseEnvFile(appEnv.file, appEnv.text),
-    ...found,
-    fe_env: userAddedEnvVariables(found.fe === null ? [] : [found.fe], usedKeys.fe),
-    be_env: userAddedEnvVariables(found.be, usedKeys.be),
+    fe,
+    be,
+    fe_env: userAddedEnvVariables(fe === null ? [] : [fe], usedKeys.fe),
+    be_env: userAddedEnvVariables(be, usedKeys.be),
   };
 }
 
 /** Returns the FE ports, which must be the same on all FEs. */
 function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<Record<FePortName, number>> {
-  const fes = machines.flatMap(({ fe }) => fe ?? []);
-  const bes = machines.flatMap(({ be }) => be);
+  const feFiles = machines.flatMap(({ fe }) => fe ?? []);
+  const beFiles = machines.flatMap(({ be }) => be);
   const ports: Partial<Record<FePortName, number>> = {};
+
   for (const name of fePortNames) {
     const [key] = feKeys[name];
-    const silent = fes.filter(({ values }) => values[key] === undefined);
-    const implied = silent.map(
-      ({ file }): EnvValueInFile => ({ file, key, value: String(defaultPort(name)), isDefault: true }),
-    );
-    const asked = name === 'query_port' ? envValuesInFiles(bes, 'FE_QUERY_PORT') : [];
-    const port = consistentEnvNumber([...envValuesInFiles(fes, ...feKeys[name]), ...implied, ...asked], problems);
+    const written = envValuesInFiles(feFiles, ...feKeys[name]);
+    const implied = feFiles
+      .filter(({ values }) => values[key] === undefined)
+      .map(({ file }): EnvValueInFile => ({ file, key, value: String(defaultPort(name)), isDefault: true }));
+    const usedByBackends = name === 'query_port' ? envValuesInFiles(beFiles, 'FE_QUERY_PORT') : [];
+
+    const port = consistentEnvNumber([...written, ...implied, ...usedByBackends], problems);
     if (port !== undefined) ports[name] = port;
   }
+
   return ports;
 }
 
 function addressesOf(machines: readonly Machine[], master: string | undefined, problems: string[]): string[] {
-  const seen = new Map<string, string>();
-  for (const { appEnv, fe, be } of machines) {
-    const address = consistentEnvValue(
-      [
-        ...envValuesInFiles([appEnv], 'LOCAL_HOST'),
-        ...envValuesInFiles([...(fe === null ? [] : [fe]), ...be], 'HOST_IP'),
-      ],
-      problems,
-    );
-    const written = appEnv.values['LOCAL_HOST'];
-    if (written === '')
-      problems.push(`LOCAL_HOST has no value in ${appEnv.file}, line ${appEnv.lineNumbersByKey['LOCAL_HOST']}.`);
-    if (written === undefined) {
-      const unread =
-        appEnv.ignoredLineNumbers.length === 0 ? '' : ` Not KEY=value: line ${appEnv.ignoredLineNumbers.join(', ')}.`;
-      problems.push(`${appEnv.file} has no LOCAL_HOST.${unread}`);
-    }
-    const other = seen.get(address ?? '');
+  const filesByAddress = new Map<string, string>();
+
+  for (const machine of machines) {
+    const address = addressOf(machine, problems);
     if (address === undefined) continue;
-    if (other !== undefined) problems.push(`${other} and ${appEnv.file} disagree: LOCAL_HOST is ${address} in both.`);
-    seen.set(address, appEnv.file);
+
+    const { appEnv, fe } = machine;
+    const earlierFile = filesByAddress.get(address);
+    if (earlierFile !== undefined)
+      problems.push(`${earlierFile} and ${appEnv.file} disagree: LOCAL_HOST is ${address} in both.`);
+    filesByAddress.set(address, appEnv.file);
+
     if (fe?.values['FE_INDEX'] === '0' && address !== master)
       problems.push(
         `${fe.file} and ${appEnv.file} disagree: FE_INDEX is 0 in one, and MASTER_HOST is ${master} in the other.`,
       );
   }
-  if (master !== undefined && !seen.has(master) && machines.every(({ appEnv }) => appEnv.values['LOCAL_HOST']))
+
+  const addresses = machines.map(({ appEnv }) => appEnv.values['LOCAL_HOST'] ?? '');
+  const isMasterMissing = master !== undefined && !filesByAddress.has(master);
+  if (isMasterMissing && !addresses.includes(''))
     problems.push(`MASTER_HOST is ${master}, but no file has it as LOCAL_HOST: name the app.env of that machine too.`);
-  return machines.map(({ appEnv }) => appEnv.values['LOCAL_HOST'] ?? '');
+  return addresses;
+}
+
+/** Returns the address that a machine's files give. A missing or empty LOCAL_HOST is a problem. */
+function addressOf({ appEnv, fe, be }: Machine, problems: string[]): string | undefined {
+  const serviceFiles = fe === null ? be : [fe, ...be];
+  const claims = [...envValuesInFiles([appEnv], 'LOCAL_HOST'), ...envValuesInFiles(serviceFiles, 'HOST_IP')];
+  const address = consistentEnvValue(claims, problems);
+
+  const { file, values, lineNumbersByKey, ignoredLineNumbers } = appEnv;
+  if (values['LOCAL_HOST'] === '')
+    problems.push(`LOCAL_HOST has no value in ${file}, line ${lineNumbersByKey['LOCAL_HOST']}.`);
+  if (values['LOCAL_HOST'] === undefined) {
+    const unread = ignoredLineNumbers.length === 0 ? '' : ` Not KEY=value: line ${ignoredLineNumbers.join(', ')}.`;
+    problems.push(`${file} has no LOCAL_HOST.${unread}`);
+  }
+
+  return address;
 }
 
 /**
@@ -335,26 +379,28 @@ const originsOf = ({ appEnv, fe, be }: Machine): ImportSourceByNodeKind => ({
   be: (be[0] ?? appEnv).file,
 });
 
-function entryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): PlainMapping {
+function hostEntryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): PlainMapping {
   if (fe === null && be.length === 0) return {};
-  const [first, ...more] = be;
-  const ports = first === undefined ? {} : portsOfBe(first, problems);
-  const others = more.map(file => ({ ports: { ...allDefaults(), ...portsOfBe(file, problems) } }));
+
+  const [firstFile, ...furtherFiles] = be;
+  const ports = firstFile === undefined ? {} : portsOfBe(firstFile, problems);
+  const furtherInstances = furtherFiles.map(file => ({ ports: { ...defaultBePorts(), ...portsOfBe(file, problems) } }));
+  const severalBackends = be.length > 1 ? { count: be.length, instances: [{}, ...furtherInstances] } : undefined;
+
   return withoutEmptyValues({
-    fe: fe === null ? 'none' : isObserver(fe, problems) ? 'observer' : undefined,
-    be:
-      first === undefined ? 'none' : others.length === 0 ? undefined : { count: be.length, instances: [{}, ...others] },
+    fe: fe === null ? 'none' : roleUnlessFollower(fe, problems),
+    be: firstFile === undefined ? 'none' : severalBackends,
     ports,
     fe_env,
     be_env,
   });
 }
 
-function isObserver({ file, values }: EnvFile, problems: string[]): boolean {
+function roleUnlessFollower({ file, values }: EnvFile, problems: string[]): 'observer' | undefined {
   const role = values['FE_ROLE']?.toLowerCase() ?? 'follower';
   if (role !== 'observer' && role !== 'follower')
     problems.push(`${file}: FE_ROLE is "${values['FE_ROLE']}", but should be follower or observer.`);
-  return role === 'observer';
+  return role === 'observer' ? role : undefined;
 }
 
 /** Returns the BE ports that are not StarRocks' defaults. */
@@ -367,5 +413,5 @@ function portsOfBe(file: EnvFile, problems: string[]): Partial<Record<BePortName
   return ports;
 }
 
-const allDefaults = (): Record<BePortName, number> =>
+const defaultBePorts = (): Record<BePortName, number> =>
   Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)])) as Record<BePortName, number>;

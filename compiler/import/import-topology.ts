@@ -41,10 +41,12 @@ export function importTopology(
   overrides: ImportOverrides = {},
 ): ImportResult {
   try {
-    const ledger = new ImportedKeyTracker();
-    const read = parseInventoryOrTopology(text, ledger, out);
-    const found = describeCluster(read instanceof AnsibleInventory ? serversOfInventory(read) : read, ledger);
-    return writeClusterYaml({ ...found, headerComment: TITLE, version, notes: ledger.sentences() }, overrides);
+    const keyTracker = new ImportedKeyTracker();
+    const parsed = parseInventoryOrTopology(text, keyTracker, out);
+    const servers = parsed instanceof AnsibleInventory ? serversOfInventory(parsed) : parsed;
+    const cluster = describeCluster(servers, keyTracker);
+
+    return writeClusterYaml({ ...cluster, headerComment: TITLE, version, notes: keyTracker.sentences() }, overrides);
   } catch (error) {
     if (error instanceof ImportError) return { clusterYaml: null, problems: [error.message] };
     throw error;
@@ -60,13 +62,14 @@ const TITLE = 'Imported from a file that does not say everything: check version,
  */
 export function parseInventoryOrTopology(
   written: string,
-  ledger: ImportedKeyTracker,
+  keyTracker: ImportedKeyTracker,
   out: string,
 ): AnsibleInventory | ImportedServer[] {
   const text = normalizeBlanksAndSigns(written);
-  if (isIniInventory(text)) return readIniInventory(text, ledger);
+  if (isIniInventory(text)) return readIniInventory(text, keyTracker);
+
   const root = readYaml(text, out);
-  return isStarGoTopology(root) ? serversOfTopology(root, ledger) : readYamlInventory(root, ledger);
+  return isStarGoTopology(root) ? serversOfTopology(root, keyTracker) : readYamlInventory(root, keyTracker);
 }
 
 /**
@@ -77,19 +80,23 @@ function readYaml(text: string, out: string): PlainMapping {
   const { root } = parseClusterYaml(text);
   const tool = root === null ? undefined : detectUnimportableFile(root, out);
   if (tool !== undefined) throw new ImportError(`This is ${tool.name}, which \`import\` does not read. ${tool.hint}`);
+
   const document = parseDocument(text, { schema: 'failsafe', merge: true, prettyErrors: false });
   const [error] = document.errors;
   if (error !== undefined)
     throw new ImportError(`Line ${lineNumberAt(text, error.pos[0])} is not valid YAML: ${error.message}.`);
+
   // Ansible and StarGo read YAML 1.1, in which a number with a leading zero is octal.
   visit(document, {
     Scalar(place, scalar) {
       const { type, value } = scalar;
       if (place === 'key' || type !== 'PLAIN' || typeof value !== 'string') return;
+
       if (/^(~|null|Null|NULL)$/.test(value)) scalar.value = '';
       if (/^0[0-7]+$/.test(value)) scalar.value = String(Number.parseInt(value, 8));
     },
   });
+
   try {
     return asPlainMapping(document.toJS({ reviver: (_, value) => value ?? '' }));
   } catch (cause) {
@@ -99,43 +106,57 @@ function readYaml(text: string, out: string): PlainMapping {
 
 function describeCluster(
   servers: readonly ImportedServer[],
-  ledger: ImportedKeyTracker,
+  keyTracker: ImportedKeyTracker,
 ): Omit<ImportedCluster, 'headerComment' | 'version' | 'notes'> {
   const machines = [...groupByKey(servers, ({ address }) => address)];
-  const fes = machines.flatMap(([, all]) => all.find(({ role }) => isFeRole(role)) ?? []);
-  const founder = fes.find(({ role }) => role === 'leader') ?? fes.find(({ role }) => role !== 'observer');
-  if (founder === undefined)
+  const frontends = machines.flatMap(([, nodes]) => nodes.find(({ role }) => isFeRole(role)) ?? []);
+  const bootstrapFe =
+    frontends.find(({ role }) => role === 'leader') ?? frontends.find(({ role }) => role !== 'observer');
+
+  if (bootstrapFe === undefined)
     throw new ImportError(
       'The file names no FE that votes: it needs `fe_servers`, or a group such as `fe` or `frontends`.',
     );
   if (servers.every(({ role }) => role !== 'be'))
-    ledger.note('The file names no BE. If the data is on object storage, describe it under `shared_data`.');
-  const hosts = machines.map(([address, all]) => ({
-    entry: { address, ...new HostEntryBuilder(all, ledger).keys() },
+    keyTracker.note('The file names no BE. If the data is on object storage, describe it under `shared_data`.');
+
+  const hosts = machines.map(([address, nodes]) => ({
+    entry: { address, ...new HostEntryBuilder(nodes, keyTracker).keys() },
     origins: Object.fromEntries(
-      all.toReversed().map(({ role, sourceSection }) => [nodeKindOfRole(role), sourceSection]),
+      nodes.toReversed().map(({ role, sourceSection }) => [nodeKindOfRole(role), sourceSection]),
     ),
   }));
-  const ports = fePortNames.map(name => {
-    // Use the founding FE's port for all FEs, even if it is the default. A different port of another FE is not
-    // imported.
-    const port =
-      ledger.take(founder.settings, [name], text => parseAsSchemaValue(text, schemaDefinitions[name])) ??
-      defaultPort(name);
-    for (const fe of fes)
-      ledger.take(fe.settings, [name], text => parseAsSchemaValue(text, schemaDefinitions[name]) === port || undefined);
-    return [name, port];
-  });
-  const settings = [founder, ...fes].flatMap(fe => fe.settings);
-  const replicas = ledger.take(settings, ['default_replication_num'], text =>
+  const ports = takeFePorts(bootstrapFe, frontends, keyTracker);
+  const settings = [bootstrapFe, ...frontends].flatMap(fe => fe.settings);
+  const replicas = keyTracker.take(settings, ['default_replication_num'], text =>
     parseAsSchemaValue(text, topLevelSchemas.default_replication_num),
   );
+
   return {
-    master_host: founder.address,
+    master_host: bootstrapFe.address,
     replicas: replicas === undefined ? undefined : Number(replicas),
-    fe_ports: Object.fromEntries(ports),
+    fe_ports: ports,
     hosts,
   };
+}
+
+/**
+ * Returns the bootstrap FE's ports, which all FEs get, even if they are the defaults. A different port of another FE is
+ * not imported.
+ */
+function takeFePorts(
+  bootstrapFe: ImportedServer,
+  frontends: readonly ImportedServer[],
+  keyTracker: ImportedKeyTracker,
+): ImportedCluster['fe_ports'] {
+  const ports = fePortNames.map(name => {
+    const parsePort = (text: string) => parseAsSchemaValue(text, schemaDefinitions[name]);
+    const port = keyTracker.take(bootstrapFe.settings, [name], parsePort) ?? defaultPort(name);
+
+    for (const fe of frontends) keyTracker.take(fe.settings, [name], text => parsePort(text) === port || undefined);
+    return [name, port];
+  });
+  return Object.fromEntries(ports);
 }
 
 const STARGO_SERVER_LISTS: Readonly<Record<string, ImportedRole>> = {
@@ -157,20 +178,22 @@ const isGroup = (value: unknown): boolean =>
  * Finds the servers in a topology of StarGo.
  * @throws ImportError if an entry names no machine
  */
-function serversOfTopology(root: PlainMapping, ledger: ImportedKeyTracker): ImportedServer[] {
+function serversOfTopology(root: PlainMapping, keyTracker: ImportedKeyTracker): ImportedServer[] {
   const isRead = ([part, value]: [string, unknown]): boolean =>
     Object.hasOwn(STARGO_SERVER_LISTS, part) || (part === 'global' && isPlainMapping(value));
-  const others = Object.entries(root).filter(entry => !isRead(entry));
-  ledger.enter({ section: 'the file', machine: null }, Object.fromEntries(others));
-  const shared = ledger.enter({ section: 'global', machine: null }, asPlainMapping(root['global']));
+  const unreadParts = Object.entries(root).filter(entry => !isRead(entry));
+  keyTracker.enter({ section: 'the file', machine: null }, Object.fromEntries(unreadParts));
+  const shared = keyTracker.enter({ section: 'global', machine: null }, asPlainMapping(root['global']));
+
   return Object.entries(STARGO_SERVER_LISTS).flatMap(([part, kind]) =>
     [root[part] || []].flat().map((entry, index): ImportedServer => {
       const { host, ...keys } = isPlainMapping(entry) ? entry : { host: entry };
       if (typeof host !== 'string' || host === '')
         throw new ImportError(`Entry ${index + 1} of ${part} has no \`host\`.`);
+
       const address = parseIpAddress(host) ?? host;
-      const settings = [...ledger.enter({ section: part, machine: address }, keys), ...shared];
-      const role = kind === 'fe' ? ledger.take(settings, ['role'], feRoleFromWord) : undefined;
+      const settings = [...keyTracker.enter({ section: part, machine: address }, keys), ...shared];
+      const role = kind === 'fe' ? keyTracker.take(settings, ['role'], feRoleFromWord) : undefined;
       return { role: role ?? kind, address, sourceSection: part, settings };
     }),
   );
@@ -182,105 +205,105 @@ const HEAP = schemaDefinitions.resources.properties.fe_heap;
 
 /** Builds the entry of `hosts` for the nodes of one machine. */
 class HostEntryBuilder {
-  private readonly servers: readonly ImportedServer[];
-  private readonly keyTracker: ImportedKeyTracker;
+  readonly #servers: readonly ImportedServer[];
+  readonly #keyTracker: ImportedKeyTracker;
 
-  constructor(servers: readonly ImportedServer[], ledger: ImportedKeyTracker) {
-    this.servers = servers;
-    this.keyTracker = ledger;
+  constructor(servers: readonly ImportedServer[], keyTracker: ImportedKeyTracker) {
+    this.#servers = servers;
+    this.#keyTracker = keyTracker;
   }
 
   /** Returns all keys but `address`. */
   keys(): PlainMapping {
-    const fe = this.only(
-      'FE',
-      this.servers.filter(({ role }) => isFeRole(role)),
-    );
-    const cn = this.only(
-      'CN',
-      this.servers.filter(({ role }) => role === 'cn'),
-    );
-    const bes = this.servers.filter(({ role }) => role === 'be');
+    const fe = this.#onlyServer('FE', isFeRole);
+    const cn = this.#onlyServer('CN', role => role === 'cn');
+    const backends = this.#servers.filter(({ role }) => role === 'be');
+    const observerRole = fe?.role === 'observer' ? 'observer' : undefined;
+
     return withoutEmptyValues({
-      fe: fe === undefined ? 'none' : fe.role === 'observer' ? 'observer' : undefined,
-      ...this.backends(bes, cn),
-      cn: cn && this.computeNode(cn, bes.length),
-      resources: withoutEmptyValues({ fe_heap: fe && this.heap(fe) }),
-      fe_conf: fe && this.conf(fe, 'fe'),
+      fe: fe === undefined ? 'none' : observerRole,
+      ...this.#backendKeys(backends, cn),
+      cn: cn && this.#computeNodeKeys(cn, backends.length),
+      resources: withoutEmptyValues({ fe_heap: fe && this.#takeHeap(fe) }),
+      fe_conf: fe && this.#takeConf(fe, 'fe'),
       folders: withoutEmptyValues({
-        fe_meta: this.value(fe, ['meta_dir'], FOLDERS.fe_meta),
-        fe_log: this.value(fe, LOG_FOLDER_KEYS, FOLDERS.fe_log),
-        be_log: this.folderOfBes(bes, LOG_FOLDER_KEYS),
-        be_spill: this.folderOfBes(bes, ['spill_local_storage_dir']),
+        fe_meta: this.#takeValue(fe, ['meta_dir'], FOLDERS.fe_meta),
+        fe_log: this.#takeValue(fe, LOG_FOLDER_KEYS, FOLDERS.fe_log),
+        be_log: this.#takeBackendFolder(backends, LOG_FOLDER_KEYS),
+        be_spill: this.#takeBackendFolder(backends, ['spill_local_storage_dir']),
       }),
-      ssh: this.login(),
+      ssh: this.#takeSshLogin(),
     });
   }
 
-  private login(): PlainMapping {
-    const own = this.servers.flatMap(({ settings }) => settings.filter(({ machine }) => machine !== null));
-    const all = [...own, ...this.servers.flatMap(({ settings }) => settings)].filter(({ isConfLine }) => !isConfLine);
-    const user = this.keyTracker.take(all, SSH_KEY_SYNONYMS.user, text => parseAsSchemaValue(text, SSH.user)) ?? 'root';
-    const port = this.keyTracker.take(all, SSH_KEY_SYNONYMS.port, text => parseAsSchemaValue(text, SSH.port)) ?? 22;
-    const isRoot = user === 'root';
+  #takeSshLogin(): PlainMapping {
+    const allSettings = this.#servers.flatMap(({ settings }) => settings);
+    const machineSettings = allSettings.filter(({ machine }) => machine !== null);
+    const settings = [...machineSettings, ...allSettings].filter(({ isConfLine }) => !isConfLine);
+
+    const keyTracker = this.#keyTracker;
+    const user = keyTracker.take(settings, SSH_KEY_SYNONYMS.user, text => parseAsSchemaValue(text, SSH.user)) ?? 'root';
+    const port = keyTracker.take(settings, SSH_KEY_SYNONYMS.port, text => parseAsSchemaValue(text, SSH.port)) ?? 22;
+
     // The import always turns sudo on for a user other than root. So leave a setting that turns it off unread, which
     // reports it to the user as not imported.
-    this.keyTracker.take(
-      all,
-      SSH_KEY_SYNONYMS.sudo,
-      text => isRoot || parseAsSchemaValue(text, SSH.sudo) === true || undefined,
-    );
+    const fitsUser = (text: string): boolean => user === 'root' || parseAsSchemaValue(text, SSH.sudo) === true;
+    keyTracker.take(settings, SSH_KEY_SYNONYMS.sudo, text => fitsUser(text) || undefined);
     return { user, port };
   }
 
-  private only(kind: string, [first, second]: readonly ImportedServer[]): ImportedServer | undefined {
+  /** Returns the first server of a kind that a machine can have only once, and reports a second one. */
+  #onlyServer(kind: string, isOfKind: (role: ImportedRole) => boolean): ImportedServer | undefined {
+    const [first, second] = this.#servers.filter(({ role }) => isOfKind(role));
     if (second !== undefined)
-      this.keyTracker.note(`Not imported: the second ${kind} of ${second.address}. A machine carries one.`);
+      this.#keyTracker.note(`Not imported: the second ${kind} of ${second.address}. A machine carries one.`);
     return first;
   }
 
-  private value(
+  #takeValue(
     server: ImportedServer | undefined,
     names: readonly string[],
     schema: SchemaNode,
   ): PlainYamlValue | undefined {
-    return this.keyTracker.take(server?.settings ?? [], names, text => parseAsSchemaValue(text, schema));
+    return this.#keyTracker.take(server?.settings ?? [], names, text => parseAsSchemaValue(text, schema));
   }
 
-  private folders({ settings }: ImportedServer, schema: SchemaNode): PlainYamlValue | undefined {
-    return this.keyTracker.takeList(settings, STORAGE_KEYS, text => parseAsSchemaValue(text, schema));
+  #takeStorageFolders({ settings }: ImportedServer, schema: SchemaNode): PlainYamlValue | undefined {
+    return this.#keyTracker.takeList(settings, STORAGE_KEYS, text => parseAsSchemaValue(text, schema));
   }
 
-  private heap({ settings }: ImportedServer): PlainYamlValue | undefined {
+  #takeHeap({ settings }: ImportedServer): PlainYamlValue | undefined {
     // StarGo gives the heap as a bare number of MiB, so add the unit.
-    return this.keyTracker.take(settings, ['java_heap_mem'], text =>
+    return this.#keyTracker.take(settings, ['java_heap_mem'], text =>
       parseAsSchemaValue(text.replace(/^\d+$/, '$&M'), HEAP),
     );
   }
 
-  private backends(bes: readonly ImportedServer[], cn: ImportedServer | undefined): PlainMapping {
-    const instances = bes.map((be, index) => ({
-      storage: this.folders(be, schemaDefinitions.storage),
-      mem_limit: this.value(be, ['mem_limit'], schemaDefinitions.mem_limit),
-      ports: this.ports(be, index),
-      be_conf: this.conf(be, 'be'),
+  #backendKeys(backends: readonly ImportedServer[], cn: ImportedServer | undefined): PlainMapping {
+    const instances = backends.map((be, index) => ({
+      storage: this.#takeStorageFolders(be, schemaDefinitions.storage),
+      mem_limit: this.#takeValue(be, ['mem_limit'], schemaDefinitions.mem_limit),
+      ports: this.#takePorts(be, index),
+      be_conf: this.#takeConf(be, 'be'),
     }));
     const [first] = instances;
     if (first === undefined) return { be: 'none' };
-    const { ports, be_conf, ...be } = first;
+
     // Write the BE's ports and conf at the level of the host only if no other node would inherit them: a host's
     // `be_conf` applies to all its BEs and to its compute node.
-    const isAlone = bes.length === 1 && (cn === undefined || Object.keys(be_conf).length === 0);
+    const { ports, be_conf, ...be } = first;
+    const isAlone = backends.length === 1 && (cn === undefined || Object.keys(be_conf).length === 0);
     if (isAlone) return { be: withoutEmptyValues(be), ports, be_conf };
-    return { be: { count: bes.length, instances: instances.map(withoutEmptyValues) } };
+
+    return { be: { count: backends.length, instances: instances.map(withoutEmptyValues) } };
   }
 
-  private computeNode(cn: ImportedServer, position: number): PlainMapping | true {
+  #computeNodeKeys(cn: ImportedServer, position: number): PlainMapping | true {
     const keys = withoutEmptyValues({
-      mem_limit: this.value(cn, ['mem_limit'], schemaDefinitions.mem_limit),
-      cache: this.folders(cn, schemaDefinitions.cn.properties.cache),
-      ports: this.ports(cn, position),
-      be_conf: this.conf(cn, 'be'),
+      mem_limit: this.#takeValue(cn, ['mem_limit'], schemaDefinitions.mem_limit),
+      cache: this.#takeStorageFolders(cn, schemaDefinitions.cn.properties.cache),
+      ports: this.#takePorts(cn, position),
+      be_conf: this.#takeConf(cn, 'be'),
     });
     return Object.keys(keys).length === 0 ? true : keys;
   }
@@ -289,10 +312,11 @@ class HostEntryBuilder {
    * Returns the ports to write for a BE or compute node.
    * @param position among the BEs and the compute node of the machine: only the first has StarRocks' ports by default
    */
-  private ports(server: ImportedServer, position: number): PlainMapping {
+  #takePorts(server: ImportedServer, position: number): PlainMapping {
     const ports = bePortNames.map((name): [string, PlainYamlValue | undefined] => {
-      const port = this.value(server, [name, ...(PORT_SYNONYMS[name] ?? [])], schemaDefinitions[name]);
-      return [name, position === 0 && port === defaultPort(name) ? undefined : port];
+      const port = this.#takeValue(server, [name, ...(PORT_SYNONYMS[name] ?? [])], schemaDefinitions[name]);
+      const isDefault = position === 0 && port === defaultPort(name);
+      return [name, isDefault ? undefined : port];
     });
     return withoutEmptyValues(Object.fromEntries(ports));
   }
@@ -301,29 +325,29 @@ class HostEntryBuilder {
    * Returns the log or spill folder of the first BE. cluster.yaml derives the folders of further BEs from it, so a
    * further BE's folder that differs from the derived one is reported as not imported.
    */
-  private folderOfBes(
-    [first, ...others]: readonly ImportedServer[],
-    names: readonly string[],
-  ): PlainYamlValue | undefined {
-    const folder = this.value(first, names, FOLDERS.be_log);
+  #takeBackendFolder(backends: readonly ImportedServer[], names: readonly string[]): PlainYamlValue | undefined {
+    const [first, ...furtherBackends] = backends;
+    const folder = this.#takeValue(first, names, FOLDERS.be_log);
     if (typeof folder !== 'string') return undefined;
-    for (const [index, { settings }] of others.entries())
-      this.keyTracker.take(settings, names, text => text === folderForBeInstance(folder, index + 1) || undefined);
+
+    for (const [index, { settings }] of furtherBackends.entries())
+      this.#keyTracker.take(settings, names, text => text === folderForBeInstance(folder, index + 1) || undefined);
     return folder;
   }
 
   /** Returns a server's conf lines, without those whose key `fe_conf` or `be_conf` would refuse. */
-  private conf({ settings }: ImportedServer, kind: 'fe' | 'be'): PlainMapping {
-    const all = settings.filter(({ isConfLine }) => isConfLine);
+  #takeConf({ settings }: ImportedServer, kind: 'fe' | 'be'): PlainMapping {
+    const confLines = settings.filter(({ isConfLine }) => isConfLine);
     // Keep `run_mode: shared_data`, so that the compiler refuses it and says what to write. Dropping it would silently
     // put the data on BEs.
-    const names = all
+    const names = confLines
       .map(({ name }) => name)
       .filter(name => name === 'run_mode' || !whyConfKeyIsForbidden(name, `${kind}_conf`));
+
     const lines = names.map((name): [string, PlainYamlValue | undefined] => {
-      const text = this.keyTracker.take(all, [name], one => (one.includes('{{') ? undefined : one));
-      if (text === undefined || (name === 'run_mode' && text === 'shared_nothing')) return [name, undefined];
-      return [name, parseScalar(text)];
+      const text = this.#keyTracker.take(confLines, [name], value => (value.includes('{{') ? undefined : value));
+      const isDefaultRunMode = name === 'run_mode' && text === 'shared_nothing';
+      return [name, text === undefined || isDefaultRunMode ? undefined : parseScalar(text)];
     });
     return withoutEmptyValues(Object.fromEntries(lines));
   }

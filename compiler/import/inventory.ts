@@ -29,10 +29,11 @@ export class AnsibleInventory {
   readonly machinesByName = new Map<string, InventoryMachine>();
   readonly keyTracker: ImportedKeyTracker;
 
-  constructor(ledger: ImportedKeyTracker) {
-    this.keyTracker = ledger;
+  constructor(keyTracker: ImportedKeyTracker) {
+    this.keyTracker = keyTracker;
   }
 
+  /** Returns the group of this name, and creates it at its first mention. */
   group(name: string): InventoryGroup {
     const group = this.groupsByName.get(name) ?? {
       name,
@@ -66,17 +67,20 @@ export class AnsibleInventory {
       const { host, port } = splitPort(written);
       const name = /^\[(.*:.*:.*)\]$/.exec(host)?.[1] ?? host;
       if (/[[\]]/.test(name)) throw new ImportError(`${pattern} is not an Ansible range. Write it as in db[1:3].`);
+
       const place = { section: 'the machines', machine: name };
+      const isFirstMention = !this.machinesByName.has(name);
       const machine = this.machinesByName.get(name) ?? { groups: new Set(), variables: [] };
+
       if (port !== undefined) {
         // Ansible reads the port in `name:port` only at the first mention of a machine.
-        if (!this.machinesByName.has(name))
-          machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
-        else if (!machine.variables.some(({ name, valueText }) => name === 'ansible_port' && valueText === port))
+        if (isFirstMention) machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
+        else if (!hasSshPort(machine, port))
           throw new ImportError(
             `Ansible ignores the port in ${written}, because ${name} appears above without it. Write \`ansible_port\`.`,
           );
       }
+
       this.machinesByName.set(name, machine);
       machine.variables.unshift(...this.keyTracker.enter(place, variables));
       machine.groups.add(group);
@@ -95,14 +99,17 @@ export class AnsibleInventory {
   }
 }
 
+const hasSshPort = ({ variables }: InventoryMachine, port: string): boolean =>
+  variables.some(({ name, valueText }) => name === 'ansible_port' && valueText === port);
+
 /**
- * Returns the groups with all their ancestors or descendants. One loop suffices, because iterating a Set also visits
+ * Returns the groups with all their ancestors or descendants. A single loop suffices, because iterating a Set also visits
  * the entries that are added meanwhile, each once.
  */
-function reachableGroups(groups: Iterable<InventoryGroup>, way: 'parents' | 'children'): InventoryGroup[] {
-  const all = new Set(groups);
-  for (const group of all) for (const next of group[way]) all.add(next);
-  return [...all];
+function reachableGroups(groups: Iterable<InventoryGroup>, direction: 'parents' | 'children'): InventoryGroup[] {
+  const reached = new Set(groups);
+  for (const group of reached) for (const neighbor of group[direction]) reached.add(neighbor);
+  return [...reached];
 }
 
 export const withAncestorGroups = (groups: Iterable<InventoryGroup>): InventoryGroup[] =>
@@ -120,39 +127,49 @@ export const machinesOfGroups = (groups: Iterable<InventoryGroup>): Set<string> 
  * number of ancestors, in case groups form a cycle.
  */
 function depthOf(group: InventoryGroup): number {
-  const most = withAncestorGroups([group]).length;
+  const maxDepth = withAncestorGroups([group]).length;
   let depth = 0;
-  for (let level = [group]; depth < most; depth += 1) {
+
+  for (let level = [group]; depth < maxDepth; depth += 1) {
     const named = level.filter(({ name }) => name !== 'all');
     if (named.length === 0) break;
     level = [...new Set(named.flatMap(({ parents }) => [...parents]))];
   }
+
   return depth;
 }
 
 const MAX_RANGE_MACHINES = 10_000;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
-const range = /\[(?:(\d*):(\d+)|([a-z]):([a-z]))(?::([1-9]\d*))?\]/i;
+const RANGE = /\[(?:(\d*):(\d+)|([a-z]):([a-z]))(?::([1-9]\d*))?\]/i;
 
 /**
  * Returns the machines of a pattern in an inventory of Ansible: `db[1:3]`, `db[01:10:2]`, `db-[a:c]`, or a single name.
  * @throws ImportError if a range is empty or too large
  */
 function expandHostPattern(pattern: string): string[] {
-  const [whole, from = '', to, a = '', z = '', step = '1'] = range.exec(pattern) ?? [];
-  if (whole === undefined) return [pattern];
-  if (/^0./.test(from) && from.length !== to?.length)
+  const [range, fromNumber = '', toNumber, fromLetter = '', toLetter = '', step = '1'] = RANGE.exec(pattern) ?? [];
+  if (range === undefined) return [pattern];
+
+  const hasLeadingZero = /^0./.test(fromNumber);
+  if (hasLeadingZero && fromNumber.length !== toNumber?.length)
     throw new ImportError(`Both numbers of the range ${pattern} need the same number of digits.`);
-  const [first, last] = to === undefined ? [LETTERS.indexOf(a), LETTERS.indexOf(z)] : [Number(from), Number(to)];
+
+  const isAlphabetic = toNumber === undefined;
+  const first = isAlphabetic ? LETTERS.indexOf(fromLetter) : Number(fromNumber);
+  const last = isAlphabetic ? LETTERS.indexOf(toLetter) : Number(toNumber);
   const count = Math.floor((last - first) / Number(step)) + 1;
-  const written = (number: number): string =>
-    to === undefined ? LETTERS.charAt(number) : String(number).padStart(from.length, '0');
-  const all: string[] = [];
-  for (let index = 0; index < count && all.length <= MAX_RANGE_MACHINES; index += 1)
-    all.push(...expandHostPattern(pattern.replace(whole, written(first + index * Number(step)))));
-  if (all.length === 0 || all.length > MAX_RANGE_MACHINES)
+
+  const names: string[] = [];
+  for (let index = 0; index < count && names.length <= MAX_RANGE_MACHINES; index += 1) {
+    const position = first + index * Number(step);
+    const member = isAlphabetic ? LETTERS.charAt(position) : String(position).padStart(fromNumber.length, '0');
+    names.push(...expandHostPattern(pattern.replace(range, member)));
+  }
+
+  if (names.length === 0 || names.length > MAX_RANGE_MACHINES)
     throw new ImportError(`The range ${pattern} must have 1 to ${MAX_RANGE_MACHINES} machines.`);
-  return all;
+  return names;
 }
 
 const GROUP_HEADER = /^\[([^\s:\]]+)(?::(\w+))?\]\s*(?:[#;].*)?$/;
@@ -167,56 +184,87 @@ const isComment = (line: string): boolean => /^([#;]|$)/.test(line);
  */
 export function isIniInventory(text: string): boolean {
   const lines = linesOf(text).filter(line => !isComment(line));
-  return !/^([-{%]|[^\s[]+\s*:(\s|$))/.test(lines[0] ?? '') && lines.some(line => GROUP_HEADER.test(line));
+  const beginsLikeYaml = /^([-{%]|[^\s[]+\s*:(\s|$))/.test(lines[0] ?? '');
+  return !beginsLikeYaml && lines.some(line => GROUP_HEADER.test(line));
 }
 
 /**
  * Parses an INI inventory as Ansible does, except that `;` may also begin a comment after a group or a machine.
  * @throws ImportError for a line that Ansible refuses too. It shows only the number, as a line may hold a password.
  */
-export function readIniInventory(text: string, ledger: ImportedKeyTracker): AnsibleInventory {
-  const inventory = new AnsibleInventory(ledger);
-  const declared = new Set(['all', 'ungrouped']);
-  let [group, section] = [inventory.group('ungrouped'), 'hosts'];
+export function readIniInventory(text: string, keyTracker: ImportedKeyTracker): AnsibleInventory {
+  const inventory = new AnsibleInventory(keyTracker);
+  const declaredGroups = new Set(['all', 'ungrouped']);
+  let section: IniSection = { group: inventory.group('ungrouped'), kind: 'hosts' };
+
   for (const [index, line] of linesOf(text).entries()) {
     if (isComment(line)) continue;
-    const refuse = (what: string): never => {
-      throw new ImportError(`Line ${index + 1} ${what}.`);
-    };
-    const variable = (word: string): [string, unknown] => {
-      const [, name, value = ''] = /^([^=]+?)\s*=\s*(.*)$/.exec(word) ?? [];
-      return [name ?? refuse('has a variable that is not `name=value`'), parseIniValue(value)];
-    };
+
     const [, name, kind = 'hosts'] = GROUP_HEADER.exec(line) ?? [];
-    if (name !== undefined) {
-      if (!['hosts', 'vars', 'children'].includes(kind))
-        refuse(`has :${kind}, but Ansible knows :hosts, :vars and :children`);
-      if (kind !== 'vars') declared.add(name);
-      [group, section] = [inventory.group(name), kind];
-    } else if (/^\[.*\]$/.test(line)) refuse('is not a group name. Write it as in [fe], without spaces');
-    else if (section === 'vars') inventory.addVariables(group, Object.fromEntries([variable(line)]));
-    else {
-      const [first = '', ...words] = wordsOf(line) ?? refuse('has a quote that is never closed');
-      if (section === 'hosts') inventory.addMachines(group, first, Object.fromEntries(words.map(variable)));
-      else if (words.length > 0) refuse('names more than one group');
-      else inventory.addChild(group, inventory.group(first));
+    if (name === undefined) {
+      readSectionLine(inventory, section, line, index + 1);
+      continue;
     }
+
+    if (!['hosts', 'vars', 'children'].includes(kind))
+      throw lineError(index + 1, `has :${kind}, but Ansible knows :hosts, :vars and :children`);
+    if (kind !== 'vars') declaredGroups.add(name);
+    section = { group: inventory.group(name), kind };
   }
+
   for (const { name, parents } of inventory.groupsByName.values()) {
     const [parent] = parents;
-    if (parent !== undefined && !declared.has(name))
+    if (parent !== undefined && !declaredGroups.has(name))
       throw new ImportError(`[${parent.name}:children] names the group ${name}, which the file does not have.`);
   }
+
   return inventory;
+}
+
+/** The lines below a header such as `[fe]`, `[fe:vars]` or `[fe:children]`. */
+interface IniSection {
+  readonly group: InventoryGroup;
+  readonly kind: string;
+}
+
+const lineError = (lineNumber: number, complaint: string): ImportError =>
+  new ImportError(`Line ${lineNumber} ${complaint}.`);
+
+/** Adds the variable, the machines or the child group of one line to the section's group. */
+function readSectionLine(inventory: AnsibleInventory, section: IniSection, line: string, lineNumber: number): void {
+  if (/^\[.*\]$/.test(line)) throw lineError(lineNumber, 'is not a group name. Write it as in [fe], without spaces');
+
+  const { group, kind } = section;
+  if (kind === 'vars') {
+    inventory.addVariables(group, parseVariables([line], lineNumber));
+    return;
+  }
+
+  const words = wordsOf(line);
+  if (words === undefined) throw lineError(lineNumber, 'has a quote that is never closed');
+
+  const [name = '', ...furtherWords] = words;
+  if (kind === 'hosts') inventory.addMachines(group, name, parseVariables(furtherWords, lineNumber));
+  else if (furtherWords.length > 0) throw lineError(lineNumber, 'names more than one group');
+  else inventory.addChild(group, inventory.group(name));
+}
+
+function parseVariables(assignments: readonly string[], lineNumber: number): PlainMapping {
+  const variables = assignments.map(assignment => {
+    const [, name, value = ''] = /^([^=]+?)\s*=\s*(.*)$/.exec(assignment) ?? [];
+    if (name === undefined) throw lineError(lineNumber, 'has a variable that is not `name=value`');
+    return [name, parseIniValue(value)];
+  });
+  return Object.fromEntries(variables);
 }
 
 const WORD = String.raw`(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\#])+`;
 
 /** Splits a line as Python's `shlex` does, up to its comment. Returns undefined if a quote is not closed. */
 function wordsOf(line: string): string[] | undefined {
-  const found = [...line.matchAll(new RegExp(String.raw`(?!;)(${WORD})\s*`, 'gy'))];
-  const rest = line.slice(found.reduce((length, [whole]) => length + whole.length, 0));
-  return isComment(rest) ? found.map(([, word = '']) => unquoted(word)) : undefined;
+  const matches = [...line.matchAll(new RegExp(String.raw`(?!;)(${WORD})\s*`, 'gy'))];
+  const rest = line.slice(matches.reduce((length, [whole]) => length + whole.length, 0));
+  return isComment(rest) ? matches.map(([, word = '']) => unquoted(word)) : undefined;
 }
 
 const unquoted = (word: string): string =>
@@ -240,6 +288,7 @@ const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', '
 function parseIniValue(written: string): string | string[] {
   const [, scalar, list, tuple] = LITERAL.exec(written) ?? [];
   if (scalar !== undefined) return scalarValue(scalar);
+
   const items = list ?? (tuple || undefined);
   return items === undefined ? written : (items.match(new RegExp(SCALAR, 'g')) ?? []).map(scalarValue);
 }
@@ -254,35 +303,41 @@ function scalarValue(literal: string): string {
  * Reads an inventory of Ansible in YAML or JSON.
  * @throws ImportError if a pattern names no machines
  */
-export function readYamlInventory(root: PlainMapping, ledger: ImportedKeyTracker): AnsibleInventory {
-  const inventory = new AnsibleInventory(ledger);
-  const add = (name: string, written: unknown, above: string): InventoryGroup => {
-    const group = inventory.group(name);
-    if (!isPlainMapping(written) && written !== '')
-      ledger.enter({ section: 'the file', machine: null }, { [name]: written });
-    // The order counts: of two values for one variable, the later wins.
-    for (const [key, below] of Object.entries(asPlainMapping(written))) {
-      if (key === 'hosts') {
-        for (const [pattern, own] of members(below)) {
-          inventory.addMachines(
-            group,
-            pattern,
-            isPlainMapping(own) || own === '' ? asPlainMapping(own) : { 'its value': own },
-          );
-          if (above !== 'all') group.listingParentNames.add(above);
-        }
-      } else if (key === 'children')
-        for (const [child, keys] of members(below)) inventory.addChild(group, add(child, keys, name));
-      else if (key === 'vars' && (isPlainMapping(below) || below === ''))
-        inventory.addVariables(group, asPlainMapping(below));
-      else ledger.enter({ section: `the group ${name}`, machine: null }, { [key]: below });
-    }
-    return group;
-  };
-  for (const [name, group] of Object.entries(root)) add(name, group, 'all');
+export function readYamlInventory(root: PlainMapping, keyTracker: ImportedKeyTracker): AnsibleInventory {
+  const inventory = new AnsibleInventory(keyTracker);
+  for (const [name, body] of Object.entries(root)) addYamlGroup(inventory, name, body, 'all');
   return inventory;
+}
+
+/** An empty value, which the parser gives as '', counts as a mapping without keys. */
+const isMappingOrEmpty = (value: unknown): boolean => isPlainMapping(value) || value === '';
+
+function addYamlGroup(inventory: AnsibleInventory, name: string, body: unknown, parentName: string): InventoryGroup {
+  const { keyTracker } = inventory;
+  const group = inventory.group(name);
+  if (!isMappingOrEmpty(body)) keyTracker.enter({ section: 'the file', machine: null }, { [name]: body });
+
+  // The order counts: of two values for one variable, the later wins.
+  for (const [key, value] of Object.entries(asPlainMapping(body))) {
+    if (key === 'hosts') {
+      for (const [pattern, hostBody] of members(value)) {
+        const variables = isMappingOrEmpty(hostBody) ? asPlainMapping(hostBody) : { 'its value': hostBody };
+        inventory.addMachines(group, pattern, variables);
+        if (parentName !== 'all') group.listingParentNames.add(parentName);
+      }
+    } else if (key === 'children') {
+      for (const [childName, childBody] of members(value))
+        inventory.addChild(group, addYamlGroup(inventory, childName, childBody, name));
+    } else if (key === 'vars' && isMappingOrEmpty(value)) {
+      inventory.addVariables(group, asPlainMapping(value));
+    } else {
+      keyTracker.enter({ section: `the group ${name}`, machine: null }, { [key]: value });
+    }
+  }
+
+  return group;
 }
 
 /** Returns the entries under `hosts` or `children`. Ansible wants a mapping, but people also write a name or a list. */
 const members = (written: unknown): [name: string, keys: unknown][] =>
-  [written || []].flat().flatMap(one => (isPlainMapping(one) ? Object.entries(one) : [[String(one), '']]));
+  [written || []].flat().flatMap(item => (isPlainMapping(item) ? Object.entries(item) : [[String(item), '']]));

@@ -1,6 +1,6 @@
 import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 
-/** One key and its value in another tool's file. */
+/** A key and its value in another tool's file. */
 export interface ImportedFileSetting {
   /** The part of the file, for the user: `global`, `fe_servers`, `the group be`. */
   readonly section: string;
@@ -22,24 +22,27 @@ type Place = Pick<ImportedFileSetting, 'section' | 'machine'>;
  * every key that the import does not know or understand is reported to the user.
  */
 export class ImportedKeyTracker {
-  private readonly unused = new Set<ImportedFileSetting>();
-  private readonly notes = new Set<string>();
+  readonly #unusedSettings = new Set<ImportedFileSetting>();
+  readonly #notes = new Set<string>();
 
   /**
    * Records each key of a mapping as not yet imported, and returns them. The entries under a `config` key are recorded
    * one by one, as lines of fe.conf or be.conf.
    */
   enter(place: Place, keys: PlainMapping): ImportedFileSetting[] {
-    const given = (name: string, value: unknown, isConfLine: boolean): ImportedFileSetting => {
+    const record = (name: string, value: unknown, isConfLine: boolean): ImportedFileSetting => {
       const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
-      const text = typeof value === 'string' ? value.trim() : null;
-      const one = { ...place, name, isConfLine, valueText: text, ...(isList && { listItems: value }) };
-      this.unused.add(one);
-      return one;
+      const valueText = typeof value === 'string' ? value.trim() : null;
+      const setting = { ...place, name, isConfLine, valueText, ...(isList && { listItems: value }) };
+
+      this.#unusedSettings.add(setting);
+      return setting;
     };
+
     return Object.entries(keys).flatMap(([name, value]) => {
-      if (name !== 'config' || (!isPlainMapping(value) && value !== '')) return [given(name, value, false)];
-      return Object.entries(asPlainMapping(value)).map(([line, text]) => given(line, text, true));
+      const holdsConfLines = name === 'config' && (isPlainMapping(value) || value === '');
+      if (!holdsConfLines) return [record(name, value, false)];
+      return Object.entries(asPlainMapping(value)).map(([confKey, text]) => record(confKey, text, true));
     });
   }
 
@@ -49,67 +52,77 @@ export class ImportedKeyTracker {
    * @param read converts the text; it returns undefined for a value that cluster.yaml cannot take
    */
   take<T>(
-    from: readonly ImportedFileSetting[],
+    settings: readonly ImportedFileSetting[],
     names: readonly string[],
     read: (text: string) => T | undefined,
   ): T | undefined {
-    return this.first(from, names, ({ valueText }) => (valueText === null ? undefined : read(valueText)));
+    return this.#takeFirst(settings, names, ({ valueText }) => (valueText === null ? undefined : read(valueText)));
   }
 
   /** Like `take`, for a setting that may also be a list. The entries are joined with `;`, as StarRocks writes them. */
   takeList<T>(
-    from: readonly ImportedFileSetting[],
+    settings: readonly ImportedFileSetting[],
     names: readonly string[],
     read: (text: string) => T | undefined,
   ): T | undefined {
-    return this.first(from, names, ({ valueText, listItems }) => {
-      const all = valueText ?? listItems?.join(';');
-      return all === undefined ? undefined : read(all);
+    return this.#takeFirst(settings, names, ({ valueText, listItems }) => {
+      const text = valueText ?? listItems?.join(';');
+      return text === undefined ? undefined : read(text);
     });
   }
 
-  private first<T>(
-    from: readonly ImportedFileSetting[],
+  #takeFirst<T>(
+    settings: readonly ImportedFileSetting[],
     names: readonly string[],
-    read: (one: ImportedFileSetting) => T | undefined,
+    read: (setting: ImportedFileSetting) => T | undefined,
   ): T | undefined {
-    const found = from.filter(({ name }) => names.includes(name));
-    const values = found.map(read);
+    const matching = settings.filter(({ name }) => names.includes(name));
+    const values = matching.map(read);
     const [first] = values;
     if (first === undefined) return undefined;
-    for (const [index, one] of found.entries())
-      if (JSON.stringify(values[index]) === JSON.stringify(first)) this.unused.delete(one);
+
+    for (const [index, setting] of matching.entries()) {
+      const hasSameValue = JSON.stringify(values[index]) === JSON.stringify(first);
+      if (hasSameValue) this.#unusedSettings.delete(setting);
+    }
+
     return first;
   }
 
   note(sentence: string): void {
-    this.notes.add(sentence);
+    this.#notes.add(sentence);
   }
 
   /** Returns the notes, and the names of all unused keys, but not their values: some are passwords. */
   sentences(): string[] {
-    const places = [...groupByKey(this.unused, ({ section, machine }) => `${section}\n${machine}`).values()].map(
-      all => ({
-        part: all[0]?.section,
-        machine: all[0]?.machine ?? [],
-        names: [...new Set(all.map(({ name, isConfLine }) => (isConfLine ? `config.${name}` : name)))].join(', '),
-      }),
-    );
-    const alike = [...groupByKey(places, ({ part, names }) => `${part}\n${names}`).values()].map(all => {
-      const machines = all.flatMap(({ machine }) => machine);
-      return `Not imported from ${all[0]?.part}${machines.length === 0 ? '' : ` (${machines.join(', ')})`}: ${all[0]?.names}.`;
+    const settingsByPlace = groupByKey(this.#unusedSettings, ({ section, machine }) => `${section}\n${machine}`);
+    const places = [...settingsByPlace.values()].map(settings => {
+      const names = settings.map(({ name, isConfLine }) => (isConfLine ? `config.${name}` : name));
+      return { section: settings[0]?.section, machine: settings[0]?.machine, names: [...new Set(names)].join(', ') };
     });
-    return [...this.notes, ...alike];
+
+    // Machines with the same unused keys in one section share a sentence.
+    const alikePlaces = groupByKey(places, ({ section, names }) => `${section}\n${names}`);
+    const unusedKeyNotes = [...alikePlaces.values()].map(alike => {
+      const machines = alike.flatMap(({ machine }) => machine ?? []);
+      const machineList = machines.length === 0 ? '' : ` (${machines.join(', ')})`;
+      return `Not imported from ${alike[0]?.section}${machineList}: ${alike[0]?.names}.`;
+    });
+
+    return [...this.#notes, ...unusedKeyNotes];
   }
 }
 
 /** `Map.groupBy`, which Node 20 lacks. */
-export function groupByKey<T>(all: Iterable<T>, keyOf: (one: T) => string): Map<string, T[]> {
+export function groupByKey<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, T[]> {
   const groups = new Map<string, T[]>();
-  for (const one of all) {
-    const group = groups.get(keyOf(one)) ?? [];
-    group.push(one);
-    groups.set(keyOf(one), group);
+
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key) ?? [];
+    group.push(item);
+    groups.set(key, group);
   }
+
   return groups;
 }

@@ -19,7 +19,7 @@ export interface ImportedServer {
 /** The file cannot be imported. The message is a sentence for the user. */
 export class ImportError extends Error {}
 
-const words: readonly (readonly [ImportedRole, RegExp])[] = [
+const ROLE_WORDS: readonly (readonly [ImportedRole, RegExp])[] = [
   ['fe', /^(fe|front|frontend)s?\d*$/i],
   ['leader', /^(leader|master)s?$/i],
   ['follower', /^followers?$/i],
@@ -29,7 +29,8 @@ const words: readonly (readonly [ImportedRole, RegExp])[] = [
 ];
 
 /** Returns the role that a whole word names: `backup` and `bench` do not match `be`. */
-export const roleFromWord = (word: string): ImportedRole | undefined => words.find(([, form]) => form.test(word))?.[0];
+export const roleFromWord = (word: string): ImportedRole | undefined =>
+  ROLE_WORDS.find(([, pattern]) => pattern.test(word))?.[0];
 
 export const isFeRole = (role: ImportedRole): boolean => role !== 'be' && role !== 'cn';
 

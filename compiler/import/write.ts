@@ -72,11 +72,10 @@ export type ImportResult = ImportSuccess | ImportFailure;
  * Renders an imported cluster as cluster.yaml, and checks that the text compiles. An optional setting that the compiler
  * refuses is left out and listed in the notes.
  */
-export const writeClusterYaml = (found: ImportedCluster, overrides: ImportOverrides = {}): ImportResult =>
-  writeUntilItCompiles(
-    { ...found, name: overrides.name ?? found.name },
-    found.hosts.map(({ entry }) => withSecretsAsVariables(withSshLogin(entry, overrides))),
-  );
+export function writeClusterYaml(imported: ImportedCluster, overrides: ImportOverrides = {}): ImportResult {
+  const entries = imported.hosts.map(({ entry }) => withSecretsAsVariables(withSshLogin(entry, overrides)));
+  return writeUntilItCompiles({ ...imported, name: overrides.name ?? imported.name }, entries);
+}
 
 function withSshLogin(entry: PlainMapping, { sshUser, sshPort }: ImportOverrides): PlainMapping {
   const { user = 'root', port = 22 } = asPlainMapping(entry['ssh']);
@@ -89,36 +88,57 @@ const sshLoginKeys = (user: unknown, port: unknown): PlainMapping => ({
   ...(port !== 22 && { port }),
 });
 
-function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMapping[]): ImportResult {
-  const replication = replicationOf(found, entries);
-  const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
-  const text = header(found.headerComment, notes) + body(found, entries, replication.replicas);
+function writeUntilItCompiles(imported: ImportedCluster, entries: readonly PlainMapping[]): ImportResult {
+  const replication = replicationOf(imported, entries);
+  const notes = [...new Set([...imported.notes, ...replication.notes, ...secretNotes(entries)])];
+  const text = renderHeader(imported.headerComment, notes) + renderBody(imported, entries, replication.replicas);
+
   const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
-  // Normalize the values, which are still spelt as they were on the machines.
-  if (cluster !== null)
-    return { clusterYaml: formatClusterYamlWithoutVerifying(text), machines: machinesOf(cluster, found), notes };
-  const errors = diagnostics.filter(({ severity }) => severity === 'error');
-  const lines = optionalLines(text);
-  const lasting = errors.filter(({ line }) => !lines.has(line));
-  if (lasting.length > 0) return importFailure(lasting, text);
-  let rest = entries;
-  const leftOut: string[] = [];
-  for (const { line, message } of errors) {
-    const refused = lines.get(line);
-    const all = rest.map(entry => extractSettingLines(entry, one => isSameLine(one, refused)));
-    const hosts = all
-      .filter(({ extractedLines }) => extractedLines.length > 0)
-      .map(one => String(one.remainingEntry['address']));
-    if (hosts.length > 0)
-      leftOut.push(`Not imported: ${refused?.parentKey}.${refused?.name} of ${abbreviateList(hosts, 3)}. ${message}`);
-    rest = all.map(one => one.remainingEntry);
+  if (cluster !== null) {
+    // Normalize the values, which are still spelt as they were on the machines.
+    const clusterYaml = formatClusterYamlWithoutVerifying(text);
+    return { clusterYaml, machines: describeMachines(cluster, imported), notes };
   }
-  if (leftOut.length === 0) return importFailure(errors, text);
-  return writeUntilItCompiles({ ...found, notes: [...found.notes, ...leftOut] }, rest);
+
+  const errors = diagnostics.filter(({ severity }) => severity === 'error');
+  const optionalLines = optionalLinesByNumber(text);
+  const fatalErrors = errors.filter(({ line }) => !optionalLines.has(line));
+  if (fatalErrors.length > 0) return importFailure(fatalErrors, text);
+
+  const reduced = dropRefusedSettings(entries, errors, optionalLines);
+  if (reduced.notes.length === 0) return importFailure(errors, text);
+
+  return writeUntilItCompiles({ ...imported, notes: [...imported.notes, ...reduced.notes] }, reduced.entries);
 }
 
-const isSameLine = (one: SettingLine, other: SettingLine | undefined): boolean =>
-  one.parentKey === other?.parentKey && one.name === other.name && one.value === other.value;
+/** Returns the hosts' entries without the settings that have an error, and a note for each setting that was dropped. */
+function dropRefusedSettings(
+  entries: readonly PlainMapping[],
+  errors: readonly Diagnostic[],
+  optionalLines: ReadonlyMap<number, SettingLine>,
+): { entries: readonly PlainMapping[]; notes: string[] } {
+  let remainingEntries = entries;
+  const notes: string[] = [];
+
+  for (const error of errors) {
+    const refused = optionalLines.get(error.line);
+    const results = remainingEntries.map(entry => extractSettingLines(entry, line => isSameLine(line, refused)));
+    const addresses = results
+      .filter(({ extractedLines }) => extractedLines.length > 0)
+      .map(({ remainingEntry }) => String(remainingEntry['address']));
+
+    if (addresses.length > 0) {
+      const setting = `${refused?.parentKey}.${refused?.name}`;
+      notes.push(`Not imported: ${setting} of ${abbreviateList(addresses, 3)}. ${error.message}`);
+    }
+    remainingEntries = results.map(({ remainingEntry }) => remainingEntry);
+  }
+
+  return { entries: remainingEntries, notes };
+}
+
+const isSameLine = (line: SettingLine, otherLine: SettingLine | undefined): boolean =>
+  line.parentKey === otherLine?.parentKey && line.name === otherLine.name && line.value === otherLine.value;
 
 const importFailure = (errors: readonly Diagnostic[], uncompilableText: string): ImportFailure => ({
   clusterYaml: null,
@@ -130,27 +150,27 @@ const importFailure = (errors: readonly Diagnostic[], uncompilableText: string):
 });
 
 /** Returns the lines of the text that an import may leave out, by their numbers. */
-const optionalLines = (text: string): Map<number, SettingLine> =>
+const optionalLinesByNumber = (text: string): Map<number, SettingLine> =>
   new Map(
-    linesIn(parseDocument(text))
+    nestedLinesIn(parseDocument(text))
       .filter(({ line }) => isOptionalSetting(line))
       .map(({ line, scalar }) => [lineNumberAt(text, scalar.range?.[0] ?? 0), line]),
   );
 
 /** Returns all `name: value` lines that are nested under a key. */
-function linesIn(document: Document): { readonly line: SettingLine; readonly scalar: Scalar }[] {
-  const found: { line: SettingLine; scalar: Scalar }[] = [];
+function nestedLinesIn(document: Document): { readonly line: SettingLine; readonly scalar: Scalar }[] {
+  const lines: { line: SettingLine; scalar: Scalar }[] = [];
   visit(document, {
     Pair(_, { key, value: scalar }, path) {
-      const above = path.at(-2);
-      if (isPair(above) && isScalar(scalar))
-        found.push({ line: { parentKey: String(above.key), name: String(key), value: scalar.value }, scalar });
+      const parent = path.at(-2);
+      if (isPair(parent) && isScalar(scalar))
+        lines.push({ line: { parentKey: String(parent.key), name: String(key), value: scalar.value }, scalar });
     },
   });
-  return found;
+  return lines;
 }
 
-const header = (title: string, notes: readonly string[]): string => {
+const renderHeader = (title: string, notes: readonly string[]): string => {
   const lines = [
     'yaml-language-server: $schema=./compiler/cluster.schema.json',
     '$schema: ./compiler/cluster.schema.json',
@@ -161,21 +181,25 @@ const header = (title: string, notes: readonly string[]): string => {
   return `${lines.map(line => `# ${replaceControlCharacters(line)}`.trimEnd()).join('\n')}\n\n`;
 };
 
-function body(found: ImportedCluster, entries: readonly PlainMapping[], replicas: number): string {
+function renderBody(imported: ImportedCluster, entries: readonly PlainMapping[], replicas: number): string {
   const { defaults, hosts } = moveSharedSettingsToDefaults(entries);
-  const fePorts = fePortNames.map(name => [name, unlessDefault(found.fe_ports[name], defaultPort(name))]);
+  const fePorts = fePortNames.map(name => [name, unlessDefault(imported.fe_ports[name], defaultPort(name))]);
   const ports = withoutEmptyValues({ ...asPlainMapping(defaults['ports']), ...Object.fromEntries(fePorts) });
+
   const file = withoutEmptyValues({
-    cluster: found.name ?? 'starrocks',
-    starrocks: { version: found.version ?? RECOMMENDED_RELEASE, ...(found.hasPassword === true && { password: true }) },
-    master_host: found.master_host,
+    cluster: imported.name ?? 'starrocks',
+    starrocks: {
+      version: imported.version ?? RECOMMENDED_RELEASE,
+      ...(imported.hasPassword === true && { password: true }),
+    },
+    master_host: imported.master_host,
     default_replication_num: unlessDefault(replicas, topLevelSchemas.default_replication_num.default),
-    kafka_host: unlessDefault(found.kafka_host, topLevelSchemas.kafka_host.default),
-    ...found.otherKeys,
+    kafka_host: unlessDefault(imported.kafka_host, topLevelSchemas.kafka_host.default),
+    ...imported.otherKeys,
     defaults: withoutEmptyValues({ ...defaults, ports }),
     hosts,
   });
-  return yamlOf(file);
+  return renderYaml(file);
 }
 
 const NOT_ASCII = /[^\0-~]/g;
@@ -184,10 +208,14 @@ const NOT_ASCII = /[^\0-~]/g;
  * Renders the file as YAML. Non-ASCII characters in environment variables are escaped, because the compiler keeps them
  * unchanged only in that form.
  */
-function yamlOf(file: PlainMapping): string {
+function renderYaml(file: PlainMapping): string {
   const document = new Document(file, { aliasDuplicateObjects: false });
-  for (const { line, scalar } of linesIn(document))
-    if (line.parentKey.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0) scalar.type = 'QUOTE_DOUBLE';
+
+  for (const { line, scalar } of nestedLinesIn(document)) {
+    const needsEscapes = line.parentKey.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0;
+    if (needsEscapes) scalar.type = 'QUOTE_DOUBLE';
+  }
+
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return document
     .toString({ lineWidth: 0, doubleQuotedAsJSON: true })
@@ -204,24 +232,30 @@ function replicationOf(
   { replicas, otherKeys }: ImportedCluster,
   entries: readonly PlainMapping[],
 ): { replicas: number; notes: string[] } {
-  const wanted = replicas ?? topLevelSchemas.default_replication_num.default;
-  const counts = entries.flatMap(({ be }) => (be === 'none' ? [] : [Number(asPlainMapping(be)['count'] ?? 1)]));
-  const most = replicas === undefined ? counts.length : counts.reduce((sum, count) => sum + count, 0);
-  if (wanted <= most || most === 0 || otherKeys?.['shared_data'] !== undefined) return { replicas: wanted, notes: [] };
-  const is = replicas === undefined ? counts.length : `${counts.length} and not ${replicas}`;
-  const reason = `only ${plural(counts.length, 'machine has', 'machines have')} a BE`;
-  return { replicas: counts.length, notes: [`\`default_replication_num\` is ${is}, because ${reason}.`] };
+  const requested = replicas ?? topLevelSchemas.default_replication_num.default;
+  const backendCounts = entries
+    .filter(({ be }) => be !== 'none')
+    .map(({ be }) => Number(asPlainMapping(be)['count'] ?? 1));
+  const machineCount = backendCounts.length;
+  const limit = replicas === undefined ? machineCount : backendCounts.reduce((sum, count) => sum + count, 0);
+
+  const isSharedData = otherKeys?.['shared_data'] !== undefined;
+  if (requested <= limit || limit === 0 || isSharedData) return { replicas: requested, notes: [] };
+
+  const lowered = replicas === undefined ? machineCount : `${machineCount} and not ${replicas}`;
+  const reason = `only ${plural(machineCount, 'machine has', 'machines have')} a BE`;
+  return { replicas: machineCount, notes: [`\`default_replication_num\` is ${lowered}, because ${reason}.`] };
 }
 
-const machinesOf = ({ hosts, master_host }: Cluster, found: ImportedCluster): ImportSuccess['machines'] =>
+const describeMachines = ({ hosts, master_host }: Cluster, imported: ImportedCluster): ImportSuccess['machines'] =>
   hosts.map(({ address, fe, be }, position) => {
-    const origins = found.hosts[position]?.origins ?? {};
-    const bes = be.filter(({ index }) => index !== 'cn').length;
-    const nodes = [
-      ...(fe === null ? [] : [`${address === master_host ? 'bootstrap' : fe.role} FE (${origins.fe})`]),
-      ...(bes === 0 ? [] : [`${bes === 1 ? 'BE' : `${bes} BEs`} (${origins.be})`]),
-      ...(bes === be.length ? [] : [`CN (${origins.cn})`]),
-    ];
+    const origins = imported.hosts[position]?.origins ?? {};
+    const backendCount = be.filter(({ index }) => index !== 'cn').length;
+
+    const nodes: string[] = [];
+    if (fe !== null) nodes.push(`${address === master_host ? 'bootstrap' : fe.role} FE (${origins.fe})`);
+    if (backendCount > 0) nodes.push(`${backendCount === 1 ? 'BE' : `${backendCount} BEs`} (${origins.be})`);
+    if (backendCount < be.length) nodes.push(`CN (${origins.cn})`);
     return { address, nodesDescription: nodes.join(', ') };
   });
 
@@ -273,31 +307,42 @@ export function moveSharedSettingsToDefaults(entries: readonly PlainMapping[]): 
   const shared = withoutEmptyValues(Object.fromEntries(DEFAULTS_KEYS.map(key => [key, sharedValue(key, entries)])));
   // If most machines have no FE, make that the default and mark the few that have one.
   const hasFewFes = entries.filter(({ fe }) => fe === 'none').length > entries.length / 2;
+
   const hosts = entries.map(entry => {
-    const own = Object.entries(entry).map(([key, value]) => {
-      if (shared[key] === undefined || !appliesToHost(key, entry)) return [key, value];
-      return [
-        key,
-        MERGED_KEYS.has(key) ? withoutSharedLines(asPlainMapping(value), asPlainMapping(shared[key])) : undefined,
-      ];
-    });
-    const { address, fe, be, cn, ...others } = Object.fromEntries(own);
-    const role = !hasFewFes ? fe : fe === 'none' ? undefined : (fe ?? 'follower');
-    const short = withoutEmptyValues({ address, fe: role, be, cn, ...others });
-    return Object.keys(short).length === 1 ? address : short;
+    const { address, fe, be, cn, ...otherKeys } = withoutSharedValues(entry, shared);
+    const roleIfDefaultIsNone = fe === 'none' ? undefined : (fe ?? 'follower');
+    const role = hasFewFes ? roleIfDefaultIsNone : fe;
+
+    const shortEntry = withoutEmptyValues({ address, fe: role, be, cn, ...otherKeys });
+    return Object.keys(shortEntry).length === 1 ? address : shortEntry;
   });
+
   return { defaults: { ...(hasFewFes && { fe: 'none' }), ...shared }, hosts };
 }
 
+function withoutSharedValues(entry: PlainMapping, shared: PlainMapping): PlainMapping {
+  const ownKeys = Object.entries(entry).map(([key, value]) => {
+    if (shared[key] === undefined || !appliesToHost(key, entry)) return [key, value];
+    if (!MERGED_KEYS.has(key)) return [key, undefined];
+    return [key, withoutSharedLines(asPlainMapping(value), asPlainMapping(shared[key]))];
+  });
+  return Object.fromEntries(ownKeys);
+}
+
+/** Returns the part of a key's value that all hosts share; undefined unless the key applies to two hosts or more. */
 function sharedValue(key: string, entries: readonly PlainMapping[]): unknown {
-  const [first, ...others] = entries.filter(entry => appliesToHost(key, entry)).map(entry => entry[key]);
-  if (others.length === 0) return undefined;
-  if (!MERGED_KEYS.has(key))
-    return others.every(other => canonicalJson(other) === canonicalJson(first)) ? first : undefined;
-  const lines = Object.entries(asPlainMapping(first));
-  return Object.fromEntries(
-    lines.filter(([name, value]) => others.every(other => asPlainMapping(other)[name] === value)),
+  const [first, ...otherValues] = entries.filter(entry => appliesToHost(key, entry)).map(entry => entry[key]);
+  if (otherValues.length === 0) return undefined;
+
+  if (!MERGED_KEYS.has(key)) {
+    const areAllEqual = otherValues.every(value => canonicalJson(value) === canonicalJson(first));
+    return areAllEqual ? first : undefined;
+  }
+
+  const sharedLines = Object.entries(asPlainMapping(first)).filter(([name, value]) =>
+    otherValues.every(lines => asPlainMapping(lines)[name] === value),
   );
+  return Object.fromEntries(sharedLines);
 }
 
 /** Whether a key matters for a host. FE settings need an FE there; BE settings need a BE or a compute node. */
@@ -311,7 +356,7 @@ function appliesToHost(key: string, { fe, be, cn }: PlainMapping): boolean {
 const withoutSharedLines = (lines: PlainMapping, shared: PlainMapping): PlainMapping =>
   Object.fromEntries(Object.entries(lines).filter(([name]) => !Object.hasOwn(shared, name)));
 
-/** One `name: value` entry under a key such as `fe_conf`, in a host or in one of its BE instances. */
+/** A `name: value` entry under a key such as `fe_conf`, in a host or in one of its BE instances. */
 interface SettingLine {
   readonly parentKey: string;
   readonly name: string;
@@ -332,24 +377,30 @@ function extractSettingLines(
   entry: PlainMapping,
   isTaken: (line: SettingLine) => boolean,
 ): { remainingEntry: PlainMapping; extractedLines: SettingLine[] } {
-  const taken: SettingLine[] = [];
-  const restOf = (keys: PlainMapping): PlainMapping =>
-    withoutEmptyValues(Object.fromEntries(Object.entries(keys).map(([key, value]) => [key, restBelow(key, value)])));
-  const restBelow = (key: string, below: unknown): unknown => {
-    if (key === 'instances' && Array.isArray(below)) return below.map(restOf);
-    if (!isPlainMapping(below)) return below;
-    if (key === 'be') return restOf(below);
+  const extractedLines: SettingLine[] = [];
+
+  const remainingKeys = (keys: PlainMapping): PlainMapping => {
+    const remaining = Object.entries(keys).map(([key, value]) => [key, remainingValue(key, value)]);
+    return withoutEmptyValues(Object.fromEntries(remaining));
+  };
+
+  const remainingValue = (key: string, nested: unknown): unknown => {
+    if (key === 'instances' && Array.isArray(nested)) return nested.map(remainingKeys);
+    if (!isPlainMapping(nested)) return nested;
+    if (key === 'be') return remainingKeys(nested);
     // An emptied `cn` becomes `true`, so that the compute node is not lost.
-    if (key === 'cn') return orTrue(restOf(below));
-    if (!KEYS_WITH_LINES.test(key)) return below;
-    const lines = Object.entries(below).map(([name, value]) => ({ parentKey: key, name, value }));
-    taken.push(...lines.filter(isTaken));
+    if (key === 'cn') return trueIfEmpty(remainingKeys(nested));
+    if (!KEYS_WITH_LINES.test(key)) return nested;
+
+    const lines = Object.entries(nested).map(([name, value]) => ({ parentKey: key, name, value }));
+    extractedLines.push(...lines.filter(isTaken));
     return Object.fromEntries(lines.filter(line => !isTaken(line)).map(({ name, value }) => [name, value]));
   };
-  return { remainingEntry: restOf(entry), extractedLines: taken };
+
+  return { remainingEntry: remainingKeys(entry), extractedLines };
 }
 
-const orTrue = (keys: PlainMapping): PlainMapping | true => Object.keys(keys).length === 0 || keys;
+const trueIfEmpty = (keys: PlainMapping): PlainMapping | true => (Object.keys(keys).length === 0 ? true : keys);
 
 /**
  * Moves each secret of a host to `fe_secrets` or `be_secrets`, with the name of an environment variable in place of its
@@ -360,6 +411,7 @@ function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
     entry,
     ({ parentKey, name, value }) => /_(conf|env)$/.test(parentKey) && holdsSecret(name, String(value)),
   );
+
   const variables = (kind: string): PlainMapping =>
     Object.fromEntries(
       extractedLines
