@@ -43,10 +43,10 @@ export const composeText = (services: Services): string =>
   `${HEADER}${stringify({ services: Object.fromEntries(services) }, { lineWidth: 0, aliasDuplicateObjects: false })}`;
 
 /**
- * Returns a container's command: the entrypoint, behind the wrapper scripts that it needs.
+ * Returns a container's command: the entrypoint, after the wrapper scripts that it needs.
  * @param service name of the service's folder in state/, where the deploy writes its secrets
  */
-function command(
+function containerCommand(
   entrypoint: string,
   service: string,
   { extra_hosts, run_as }: Host,
@@ -54,16 +54,15 @@ function command(
 ): readonly string[] {
   const bin = `${STARROCKS_ROOT}/run/bin`;
   const names = Object.entries(extra_hosts).map(([name, address]) => `${address} ${name}`);
-  return [
-    ...(names.length === 0 ? [] : ['bash', `${bin}/with-names.sh`, ...names, '--']),
-    ...(Object.keys(secrets).length === 0
-      ? []
-      : ['bash', `${bin}/with-secrets.sh`, `${STARROCKS_ROOT}/run/state/${service}/secrets`]),
-    // be-entrypoint.sh keeps the state of a compute node in the folder be-cn.
-    ...(run_as === null ? [] : ['bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? 'be-cn' : service]),
-    'bash',
-    `${bin}/${entrypoint}`,
-  ];
+
+  const wrappers: string[] = [];
+  if (names.length > 0) wrappers.push('bash', `${bin}/with-names.sh`, ...names, '--');
+  if (Object.keys(secrets).length > 0)
+    wrappers.push('bash', `${bin}/with-secrets.sh`, `${STARROCKS_ROOT}/run/state/${service}/secrets`);
+  // be-entrypoint.sh keeps the state of a compute node in the folder be-cn.
+  if (run_as !== null) wrappers.push('bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? 'be-cn' : service);
+
+  return [...wrappers, 'bash', `${bin}/${entrypoint}`];
 }
 
 /**
@@ -75,9 +74,10 @@ export const composeVolumes = (files: readonly ContainerFile[]): readonly unknow
     text === null ? { type: 'bind', source, target, bind: { create_host_path: false } } : `${source}:${target}:ro`,
   );
 
-function settings(host: Host, kind: 'fe' | 'be'): ComposeService {
+function processSettings(host: Host, kind: 'fe' | 'be'): ComposeService {
   const environment = Object.entries(host[`${kind}_env`]).map(([name, value]) => escapedVariable(name, value));
   const cpus = host.resources[`${kind}_cpus`];
+
   return {
     // Start as root if `run_as` is set: as-user.sh needs root to switch users, and an image may have another default
     // user.
@@ -95,7 +95,7 @@ const escapedVariable = (name: string, value: string): string => `${name}=${valu
  * Returns the Compose keys that all containers share.
  * @param prefix begins the names of the service's variables in .env, such as `FE` in `FE_IMAGE`
  */
-function common(name: string, prefix: string): ComposeService {
+function commonSettings(name: string, prefix: string): ComposeService {
   return {
     image: `\${${prefix}_IMAGE}`,
     container_name: name,
@@ -111,7 +111,7 @@ export const leastPrivilegeComposeSettings = (
   kind: AuxiliaryServiceKind,
   ...capabilities: string[]
 ): ComposeService => ({
-  ...common(auxiliaryServiceName(kind), kind.toUpperCase()),
+  ...commonSettings(auxiliaryServiceName(kind), kind.toUpperCase()),
   user: 'root',
   cap_drop: ['ALL'],
   cap_add: ['DAC_OVERRIDE', ...capabilities],
@@ -125,8 +125,12 @@ export const leastPrivilegeComposeSettings = (
 const memoryNodesExtension = (memory_nodes: string | null): ComposeService =>
   memory_nodes === null ? {} : { 'x-memory-nodes': memory_nodes };
 
-function limits(name: string, prefix: string, grace: string, { ulimits, resources }: Host): ComposeService {
-  const { nofile: _, nproc: __, ...others } = ulimits;
+function nodeLimits(name: string, prefix: string, grace: string, { ulimits, resources }: Host): ComposeService {
+  const { nofile: _nofile, nproc: _nproc, ...optionalLimits } = ulimits;
+  const declaredLimits = Object.entries(optionalLimits).flatMap(([limit, value]) =>
+    value === null ? [] : [[limit, { soft: value, hard: value }]],
+  );
+
   return {
     // An FE exits when it loses its leadership, so Docker must restart it.
     restart: 'unless-stopped',
@@ -135,9 +139,7 @@ function limits(name: string, prefix: string, grace: string, { ulimits, resource
     ulimits: {
       nofile: { soft: '${NOFILE}', hard: '${NOFILE}' },
       nproc: { soft: '${NPROC}', hard: '${NPROC}' },
-      ...Object.fromEntries(
-        Object.entries(others).flatMap(([limit, most]) => (most === null ? [] : [[limit, { soft: most, hard: most }]])),
-      ),
+      ...Object.fromEntries(declaredLimits),
     },
     ...loggingAndLabels(name, prefix, resources.log_size),
   };
@@ -163,11 +165,11 @@ export const loggingAndLabels = (name: string, prefix: string, logSize = '500M')
 function feService(host: Host, fe: Fe): ComposeService {
   const sources = feMountSources(host);
   return {
-    ...common('starrocks-fe', 'FE'),
-    command: command('fe-entrypoint.sh', 'fe', host, fe),
-    ...settings(host, 'fe'),
+    ...commonSettings('starrocks-fe', 'FE'),
+    command: containerCommand('fe-entrypoint.sh', 'fe', host, fe),
+    ...processSettings(host, 'fe'),
     ...memoryNodesExtension(host.resources.memory_nodes),
-    ...limits('starrocks-fe', 'FE', `${FE_STOP_SECONDS}s`, host),
+    ...nodeLimits('starrocks-fe', 'FE', `${FE_STOP_SECONDS}s`, host),
     volumes: [
       `${sources.meta}:${STARROCKS_ROOT}/fe/meta`,
       // `INSTALL PLUGIN` unpacks into this folder, and every FE reads it when it starts.
@@ -201,13 +203,14 @@ function beService(host: Host, be: Be): ComposeService {
   const storage = be.storage.map(
     (_, position) => `\${${prefix}_STORAGE_${position}}:${storageContainerPath(position)}`,
   );
+
   return {
-    ...common(name, prefix),
-    command: command('be-entrypoint.sh', beFolderName(index), host, be),
-    ...settings(host, 'be'),
+    ...commonSettings(name, prefix),
+    command: containerCommand('be-entrypoint.sh', beFolderName(index), host, be),
+    ...processSettings(host, 'be'),
     ...(cpuset !== null && { cpuset }),
     ...memoryNodesExtension(memory_nodes),
-    ...limits(name, prefix, `${BE_STOP_SECONDS}s`, host),
+    ...nodeLimits(name, prefix, `${BE_STOP_SECONDS}s`, host),
     volumes: [
       ...storage,
       `${beLogHostPath(be)}:${STARROCKS_ROOT}/be/log`,

@@ -42,7 +42,7 @@ export const GRACEFUL_RESTART_CONF_DEFAULTS = {
   loop_count_wait_fragments_finish: String(BE_STOP_ROUNDS),
 } as const;
 
-const tuned = (key: keyof typeof GRACEFUL_RESTART_CONF_DEFAULTS): string =>
+const gracefulRestartLine = (key: keyof typeof GRACEFUL_RESTART_CONF_DEFAULTS): string =>
   `${key} = ${GRACEFUL_RESTART_CONF_DEFAULTS[key]}`;
 
 /**
@@ -50,7 +50,7 @@ const tuned = (key: keyof typeof GRACEFUL_RESTART_CONF_DEFAULTS): string =>
  * @param java the user's JVM options; they come last, because the JVM uses the later of two conflicting options
  * @param release the StarRocks release, which determines the Java version in the image
  */
-const fe = (java: string, release: string): string => `LOG_DIR = \${STARROCKS_HOME}/log
+const defaultFeConf = (java: string, release: string): string => `LOG_DIR = \${STARROCKS_HOME}/log
 JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true${UTF_8_OPTION} -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaVersionOf(release) >= 18 ? SECURITY_MANAGER_OPTION : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"
 
 run_mode = shared_nothing
@@ -64,7 +64,7 @@ default_replication_num = \${DEFAULT_REPLICATION_NUM}
 # A drained BE keeps its row until its container is gone: the deploy drops it then.
 drop_backend_after_decommission = false
 # Replicas that have missed writes are repaired only after a check. Under steady writes, checks every 20 s can be too rare.
-${tuned('tablet_sched_checker_interval_seconds')}
+${gracefulRestartLine('tablet_sched_checker_interval_seconds')}
 
 sys_log_level = INFO
 # The container's log shows fe.log already. With true, every statement of every user would go there too.
@@ -103,11 +103,11 @@ const SPILL = {
 } as const;
 
 const GRACEFUL_EXIT = `# After SIGTERM, it keeps its ports open until the leader knows and its queries have ended, at most ${BE_STOP_ROUNDS * 10} s.
-${tuned('graceful_exit_wait_for_frontend_heartbeat')}
-${tuned('loop_count_wait_fragments_finish')}
+${gracefulRestartLine('graceful_exit_wait_for_frontend_heartbeat')}
+${gracefulRestartLine('loop_count_wait_fragments_finish')}
 `;
 
-const be = (
+const defaultBeConf = (
   java: string,
   release: string,
   spill: keyof typeof SPILL,
@@ -140,35 +140,35 @@ const javaVariable = (release: string): string =>
 export const splitJavaOptions = (line: string | null | undefined): string[] =>
   (line ?? '').split(' ').filter(option => option !== '');
 
-/** Puts one blank before each option. */
-const withLeadingBlanks = (line: string | null): string => ['', ...splitJavaOptions(line)].join(' ');
+/** Puts a space before each option. */
+const withLeadingSpaces = (line: string | null): string => ['', ...splitJavaOptions(line)].join(' ');
 
 /**
  * Appends the user's `fe_conf` or `be_conf` lines, sorted, to a default conf text, and removes default lines with the
  * same key. It checks nothing, because validation has already refused the keys that a user may not set.
  */
 function withOverrides(base: string, overrides: Readonly<Record<string, string>>): string {
-  const own = base
+  const defaults = base
     .split('\n')
     .filter(line => !Object.hasOwn(overrides, line.split(' = ')[0] ?? ''))
     .join('\n');
   const lines = Object.entries(overrides)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, value]) => `${key} = ${value}\n`);
-  return lines.length === 0
-    ? `${HEADER}\n${own}`
-    : `${HEADER}\n${own}\n${USER_CONF_SECTION_HEADING}\n${lines.join('')}`;
+
+  if (lines.length === 0) return `${HEADER}\n${defaults}`;
+  return `${HEADER}\n${defaults}\n${USER_CONF_SECTION_HEADING}\n${lines.join('')}`;
 }
 
 export const renderFeConf = (
   overrides: Readonly<Record<string, string>>,
   javaOptions: string | null = null,
   release = RECOMMENDED_RELEASE,
-): string => withOverrides(fe(withLeadingBlanks(javaOptions), release), overrides);
+): string => withOverrides(defaultFeConf(withLeadingSpaces(javaOptions), release), overrides);
 
 export const renderBeConf = (
   overrides: Readonly<Record<string, string>>,
   javaOptions: string | null = null,
   release = RECOMMENDED_RELEASE,
   spill: keyof typeof SPILL = 'storage/spill',
-): string => withOverrides(be(withLeadingBlanks(javaOptions), release, spill), overrides);
+): string => withOverrides(defaultBeConf(withLeadingSpaces(javaOptions), release, spill), overrides);

@@ -30,11 +30,12 @@ const KEYS_WITHOUT_RESTART = {
 
 /**
  * Hashes the normalized cluster.yaml for each machine, without this release's defaults, so that every release of this
- * program gets the same hashes. Comments, blanks and the order of keys do not count.
+ * program gets the same hashes. Comments, spaces and the order of keys do not count.
  */
 export function hashDeclaredConfigPerHost(root: YamlNode): DeclaredConfigHashByHost {
   const { hosts, ...cluster } = toPlainData(root) as { readonly hosts?: readonly unknown[] };
   const shared = canonicalJson(without(cluster, KEYS_WITHOUT_RESTART.cluster));
+
   return new Map(
     (Array.isArray(hosts) ? hosts : []).map(entry => {
       const host = typeof entry === 'object' && entry !== null ? entry : { address: entry };
@@ -49,8 +50,8 @@ const without = (values: object, names: readonly string[]): object =>
 
 /** JSON with sorted keys. */
 export const canonicalJson = (value: unknown): string =>
-  JSON.stringify(value, (_, one: unknown) =>
-    typeof one === 'object' && one !== null && !Array.isArray(one)
-      ? Object.fromEntries(Object.entries(one).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : one,
+  JSON.stringify(value, (_, nested: unknown) =>
+    typeof nested === 'object' && nested !== null && !Array.isArray(nested)
+      ? Object.fromEntries(Object.entries(nested).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : nested,
   );

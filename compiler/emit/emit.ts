@@ -28,21 +28,24 @@ export interface EmittedCluster {
 export function emitCluster(cluster: Cluster, before: DigestHistory = EMPTY_DIGEST_HISTORY): EmittedCluster {
   const emitHost = createHostFolderRenderer(cluster, before);
   const files = new Map<string, EmittedFile>();
-  const known = new Map<string, readonly RecordedServiceDigest[]>();
+  const digestsByService = new Map<string, readonly RecordedServiceDigest[]>();
+
   const hosts = cluster.hosts.map(host => {
     const emitted = emitHost(host);
     const folder = generatedHostFolderPath(host.address);
     for (const { path, text, mode } of emitted.files) files.set(`${folder}/${path}`, { text, mode });
-    for (const [name, digests] of emitted.recordedDigests) known.set(`${host.address} ${name}`, digests);
+    for (const [name, digests] of emitted.recordedDigests) digestsByService.set(`${host.address} ${name}`, digests);
     return emitted.compiled;
   });
-  const contract = buildClusterJson(cluster, hosts);
-  files.set('cluster.json', { text: `${JSON.stringify(contract, null, 2)}\n`, mode: '0644' });
-  files.set(DIGESTS_FILE, { text: renderDigestsFile(known), mode: '0644' });
+
+  const clusterJson = buildClusterJson(cluster, hosts);
+  files.set('cluster.json', { text: `${JSON.stringify(clusterJson, null, 2)}\n`, mode: '0644' });
+  files.set(DIGESTS_FILE, { text: renderDigestsFile(digestsByService), mode: '0644' });
   files.set('README.md', { text: renderReadme(cluster), mode: '0644' });
   for (const [path, text] of [...standaloneMonitoringFiles(cluster), ...GIT_FILES])
     files.set(path, { text, mode: '0644' });
-  return { files, clusterJson: contract };
+
+  return { files, clusterJson };
 }
 
 function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): ClusterJson {
@@ -81,5 +84,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
 function beAwaitedSeconds(hosts: readonly Host[]): Pick<ClusterJson, 'be_awaited_seconds'> {
   const written = hosts.flatMap(({ fe }) => (fe === null ? [] : [fe.conf['tablet_sched_be_down_tolerate_time_s']]));
   if (written.every(value => value === undefined)) return {};
-  return { be_awaited_seconds: Math.min(...written.map(value => Number(value ?? DEFAULT_BE_DOWN_TOLERANCE_SECONDS))) };
+
+  const seconds = written.map(value => Number(value ?? DEFAULT_BE_DOWN_TOLERANCE_SECONDS));
+  return { be_awaited_seconds: Math.min(...seconds) };
 }

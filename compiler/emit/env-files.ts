@@ -21,11 +21,13 @@ const SAFE_ENV_VALUE = /^[A-Za-z0-9_.,:;/%@+[\]-]*$/;
  */
 export function renderEnvFile(env: EnvValues): string {
   let text = '';
+
   for (const key in env) {
     const value = env[key];
     if (!SAFE_ENV_VALUE.test(String(value))) throw new Error(`${key} would need quotes: ${JSON.stringify(value)}`);
     text += `${key}=${value}\n`;
   }
+
   return text;
 }
 
@@ -40,11 +42,11 @@ export const withoutEnvKeys = (text: string, keys: ReadonlySet<string>): string 
  * Env variables that a node needs only to join the cluster. The digests leave them out, so that a new master_host
  * restarts no node. FE_QUERY_PORT is among them only for a BE, which uses it once; an FE listens on that port.
  */
-const feIdentity = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
-const beIdentity = ['FE_HOST', 'FE_QUERY_PORT'];
+const FE_JOIN_KEYS = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
+const BE_JOIN_KEYS = ['FE_HOST', 'FE_QUERY_PORT'];
 
 export const envKeysForJoiningCluster = (path: string): ReadonlySet<string> =>
-  new Set(path === 'starrocks-fe.env' ? feIdentity : beIdentity);
+  new Set(path === 'starrocks-fe.env' ? FE_JOIN_KEYS : BE_JOIN_KEYS);
 
 export const renderAppEnv = (cluster: Cluster, host: Host): string =>
   renderEnvFile({
@@ -79,15 +81,13 @@ export const renderFeEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
  * reads only the path and the medium, and ignores the capacity.
  */
 function storageRootPath(be: Be): string {
-  return be.storage
-    .map(({ medium, capacity }, position) =>
-      [
-        storageContainerPath(position),
-        ...(medium === null ? [] : [`medium:${medium}`]),
-        ...(capacity === null ? [] : [`capacity:${capacity}`]),
-      ].join(','),
-    )
-    .join(';');
+  const folders = be.storage.map(({ medium, capacity }, position) => {
+    const parts = [storageContainerPath(position)];
+    if (medium !== null) parts.push(`medium:${medium}`);
+    if (capacity !== null) parts.push(`capacity:${capacity}`);
+    return parts.join(',');
+  });
+  return folders.join(';');
 }
 
 /** The variables that hold the ports of a BE. */
@@ -122,12 +122,14 @@ export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByServi
     NOFILE: host.ulimits.nofile,
     NPROC: host.ulimits.nproc,
   };
+
   if (host.fe !== null) {
     env['FE_IMAGE'] = cluster.images.fe;
     env['FE_CONTAINER_MEMORY'] = host.fe.container_memory;
     env['HTTP_PORT'] = cluster.fe_ports.http_port;
     env['FE_DIGEST'] = digests['starrocks-fe'] ?? '';
   }
+
   for (const be of host.be) {
     const prefix = beEnvPrefix(be.index);
     env[`${prefix}_IMAGE`] = cluster.images.be;
@@ -136,9 +138,11 @@ export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByServi
     env[`${prefix}_STATE`] = beStateBackupHostPath(be);
     env[`${prefix}_DIGEST`] = digests[beServiceName(be.index)] ?? '';
   }
+
   for (const name of auxiliaryServicesOnHost(host)) {
     env[`${name.toUpperCase()}_IMAGE`] = cluster.images[name];
     env[`${name.toUpperCase()}_DIGEST`] = digests[auxiliaryServiceName(name)] ?? '';
   }
+
   return env;
 }

@@ -11,7 +11,8 @@ export const escapeMarkdownText = (text: string): string =>
 /** Renders text as code within a sentence, in a fence that is longer than the backticks in the text. */
 export function markdownCodeSpan(text: string): string {
   const line = text.replace(/\s+/g, ' ');
-  const fence = '`'.repeat(Math.max(0, ...[...line.matchAll(/`+/g)].map(([ticks]) => ticks.length)) + 1);
+  const longestRun = Math.max(0, ...[...line.matchAll(/`+/g)].map(([ticks]) => ticks.length));
+  const fence = '`'.repeat(longestRun + 1);
   return line.includes('`') ? `${fence} ${line} ${fence}` : `${fence}${line}${fence}`;
 }
 

@@ -17,7 +17,7 @@ import { parseSize } from '../rules/size.ts';
 import asUser from '../scripts/as-user.sh';
 import beEntrypoint from '../scripts/be-entrypoint.sh';
 import beHealthCheck from '../scripts/be-health-check.sh';
-import names from '../scripts/by-name.sh';
+import byName from '../scripts/by-name.sh';
 import feEntrypoint from '../scripts/fe-entrypoint.sh';
 import withNames from '../scripts/with-names.sh';
 import withSecrets from '../scripts/with-secrets.sh';
@@ -54,10 +54,14 @@ export interface EmittedHost {
 
 /** Returns a function that renders the folder of a host. It prepares the texts once for all hosts that are alike. */
 export function createHostFolderRenderer(cluster: Cluster, before: DigestHistory): (host: Host) => EmittedHost {
-  const shared = new RenderCache();
-  const emitters = new Map<string, (host: Host) => EmittedHost>();
-  return host =>
-    getOrCreate(emitters, hostGroupKey(cluster, host), () => emitterFor(cluster, host, shared, before))(host);
+  const cache = new RenderCache();
+  const renderersByGroup = new Map<string, (host: Host) => EmittedHost>();
+
+  return host => {
+    const groupKey = hostGroupKey(cluster, host);
+    const render = getOrCreate(renderersByGroup, groupKey, () => createGroupRenderer(cluster, host, cache, before));
+    return render(host);
+  };
 }
 
 /** Returns a key that is equal for hosts whose mounted files and Compose services differ only in HOST_IP. */
@@ -66,6 +70,7 @@ function hostGroupKey({ master_host }: Cluster, host: Host): string {
   // Give a host a group of its own if it runs monitoring or a proxy, whose files contain the address in many places. Do
   // the same for `master_host`, whose FE has another FE_INDEX.
   if (auxiliaryServicesOnHost(host).length > 0 || address === master_host) return address;
+
   return JSON.stringify({ ...host, address: [isHostNameRatherThanIp(address), isIpv6(address)], ssh: null });
 }
 
@@ -73,32 +78,34 @@ function hostGroupKey({ master_host }: Cluster, host: Host): string {
  * Returns a function that renders the folder of any host in a group.
  * @param first represents all hosts that have the same `hostGroupKey`
  */
-function emitterFor(
+function createGroupRenderer(
   cluster: Cluster,
   first: Host,
   cache: RenderCache,
   before: DigestHistory,
 ): (host: Host) => EmittedHost {
-  const ofFirst = mountedFiles(cluster, first, cache);
+  const filesOfFirst = mountedFiles(cluster, first, cache);
   const { services, text } = cache.shape(first);
   const env = composeEnv(cluster, first, {});
-  const digesters = services.map(({ name, definitionJson }) => {
-    const texts = { name, definitionJson, env, deploy_dir: first.deploy_dir, files: ofFirst, cache };
-    return [name, createDigestHistoryLookup(cluster, first, texts, before)] as const;
+  const digestLookups = services.map(({ name, definitionJson }) => {
+    const inputs = { name, definitionJson, env, deploy_dir: first.deploy_dir, files: filesOfFirst, cache };
+    return [name, createDigestHistoryLookup(cluster, first, inputs, before)] as const;
   });
+
   return host => {
-    const mounted = ofFirst.map(file => replaceHostIpInEnvFile(file, host.address));
-    const recordedDigests = digesters.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
+    const mounted = filesOfFirst.map(file => replaceHostIpInEnvFile(file, host.address));
+    const recordedDigests = digestLookups.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
     const digests: DigestsByService = Object.fromEntries(
-      recordedDigests.map(([name, [present]]) => [name, present?.digest]),
+      recordedDigests.map(([name, [current]]) => [name, current?.digest]),
     );
+
     const unmounted = [
       mountedFile('.env', renderEnvFile(composeEnv(cluster, host, digests))),
       mountedFile(APP_ENV_FILE_NAME, renderAppEnv(cluster, host)),
       mountedFile('docker-compose.yml', text),
     ];
     const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
-    return { files, compiled: compiledHost(cluster, host, files, digests, cache), recordedDigests };
+    return { files, compiled: compiledHost(cluster, host, listFiles(files, cache), digests), recordedDigests };
   };
 }
 
@@ -107,22 +114,24 @@ const script = (name: string, text: string, services: readonly ServiceName[]): M
   services.length === 0 ? [] : [{ path: `run/bin/${name}`, text, mode: '0755', services }];
 
 /** Returns the files that containers mount. They are part of the services' digests. */
-function mountedFiles(cluster: Cluster, host: Host, shared: RenderCache): MountedFile[] {
-  const bes = host.be.map(be => beServiceName(be.index));
-  const named = Object.keys(host.extra_hosts).length === 0 ? [] : servicesWith(host, () => true);
-  const owned = host.run_as === null ? [] : servicesWith(host, () => true);
-  const secretive = servicesWith(host, ({ secrets }) => Object.keys(secrets).length > 0);
+function mountedFiles(cluster: Cluster, host: Host, cache: RenderCache): MountedFile[] {
+  const backends = host.be.map(be => beServiceName(be.index));
+  const nodes = servicesWith(host, () => true);
+  const nodesWithExtraHosts = Object.keys(host.extra_hosts).length === 0 ? [] : nodes;
+  const nodesWithUser = host.run_as === null ? [] : nodes;
+  const nodesWithSecrets = servicesWith(host, ({ secrets }) => Object.keys(secrets).length > 0);
+
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
-    ...host.be.flatMap(be => beFiles(cluster, host, be, shared)),
-    ...script('be-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, beEntrypoint), bes),
-    ...script('be-health-check.sh', beHealthCheck, bes),
+    ...host.be.flatMap(be => beFiles(cluster, host, be, cache)),
+    ...script('be-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, beEntrypoint), backends),
+    ...script('be-health-check.sh', beHealthCheck, backends),
     ...embeddedFileMounts(host.fe?.files ?? [], 'starrocks-fe'),
     // All BEs of a machine have the same extra files, so take those of the first.
-    ...embeddedFileMounts(host.be[0]?.files ?? [], ...bes),
-    ...script('with-names.sh', withNames, named),
-    ...script('with-secrets.sh', withSecrets, secretive),
-    ...script('as-user.sh', asUser, owned),
+    ...embeddedFileMounts(host.be[0]?.files ?? [], ...backends),
+    ...script('with-names.sh', withNames, nodesWithExtraHosts),
+    ...script('with-secrets.sh', withSecrets, nodesWithSecrets),
+    ...script('as-user.sh', asUser, nodesWithUser),
     ...monitoringMounts(cluster, host),
     ...haproxyFiles(cluster, host),
     ...keepalivedFiles(host),
@@ -144,36 +153,37 @@ const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
   ...script('fe-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, feEntrypoint), ['starrocks-fe']),
 ];
 
-function beFiles(cluster: Cluster, host: Host, be: Be, shared: RenderCache): MountedFile[] {
+function beFiles(cluster: Cluster, host: Host, be: Be, cache: RenderCache): MountedFile[] {
   const name = beServiceName(be.index);
   const settings = [be.conf, host.be_java_options, cluster.version, spillFolder(be)] as const;
   const conf = rewriteIpv4TemplateForAddress(
     host.address,
-    shared.once('be.conf', JSON.stringify(settings), () => renderBeConf(...settings)),
+    cache.once('be.conf', JSON.stringify(settings), () => renderBeConf(...settings)),
   );
+
   return [
     mountedFile(`${name}.env`, renderBeEnv(cluster, host, be), name),
     mountedFile(`conf/${beFolderName(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`, conf, name),
   ];
 }
 
+/** Returns the entries of cluster.json for the files of a host's folder. */
+const listFiles = (files: readonly MountedFile[], cache: RenderCache): CompiledFile[] =>
+  files.map(({ path, text, mode, services }) => ({
+    path,
+    sha256: path.endsWith('.env') ? sha256(text) : cache.sha256(text),
+    mode,
+    // Set `service` only if exactly one service mounts the file. The deploy installs a shared file together with the
+    // first service that it deploys.
+    service: services.length === 1 ? (services[0] ?? null) : null,
+  }));
+
 function compiledHost(
   cluster: Cluster,
   host: Host,
-  files: readonly MountedFile[],
+  files: readonly CompiledFile[],
   digests: DigestsByService,
-  shared: RenderCache,
 ): CompiledHost {
-  const listed = files.map(
-    ({ path, text, mode, services }): CompiledFile => ({
-      path,
-      sha256: path.endsWith('.env') ? sha256(text) : shared.sha256(text),
-      mode,
-      // Set `service` only if exactly one service mounts the file. The deploy installs a shared file together with the
-      // first service that it deploys.
-      service: services.length === 1 ? (services[0] ?? null) : null,
-    }),
-  );
   return {
     address: host.address,
     ssh: host.ssh,
@@ -184,8 +194,8 @@ function compiledHost(
     location: host.labels.location,
     memory: parseSize(host.resources.memory ?? '') ?? null,
     ...(host.fe === null && host.folders.fe_meta !== null && { fe_meta: host.folders.fe_meta }),
-    digest: sha256(JSON.stringify(listed)),
-    files: listed,
+    digest: sha256(JSON.stringify(files)),
+    files,
     fe: host.fe === null ? null : compiledFe(cluster, host, host.fe, digests),
     be: host.be.map(be => compiledBe(cluster, host, be, digests)),
     ...(auxiliaryServicesOnHost(host).length > 0 && { tools: compiledTools(cluster, host, digests) }),
@@ -259,12 +269,12 @@ function portsOf(
   return { port: monitoring?.ports[kind] ?? 0 };
 }
 
-type Replacements = readonly (readonly [from: string | RegExp, to: (found: string) => string])[];
+type Replacements = readonly (readonly [from: string | RegExp, to: (match: string) => string])[];
 
 const BY_NAME: Replacements = [
   ['--host_type IP', () => '--host_type FQDN'],
   ['priority_networks = ${HOST_IP}/32', () => 'priority_networks = ${HOST_ADDRESS}/32'],
-  ['\nmain "$@"\n', () => `\n${names}\nmain "$@"\n`],
+  ['\nmain "$@"\n', () => `\n${byName}\nmain "$@"\n`],
 ];
 
 const BY_IPV6: Replacements = [
@@ -282,6 +292,10 @@ const BY_IPV6: Replacements = [
  * for IPv4, and an IPv4 machine must get them unchanged, byte for byte.
  */
 export function rewriteIpv4TemplateForAddress(address: string, text: string): string {
-  const changes = isHostNameRatherThanIp(address) ? BY_NAME : isIpv6(address) ? BY_IPV6 : [];
-  return changes.reduce((all, [from, to]) => all.replace(from, to), text);
+  return replacementsFor(address).reduce((rewritten, [from, to]) => rewritten.replace(from, to), text);
+}
+
+function replacementsFor(address: string): Replacements {
+  if (isHostNameRatherThanIp(address)) return BY_NAME;
+  return isIpv6(address) ? BY_IPV6 : [];
 }

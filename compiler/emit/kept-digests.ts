@@ -21,13 +21,14 @@ import { sha256 } from './sha256.ts';
  * the node with its next restart.
  *
  * So a service keeps its digest for as long as its declaration is unchanged. Each line of `generated/digests.txt` ties
- * a digest to two hashes: the effect (what this release renders from cluster.yaml) and the wish (what cluster.yaml
- * itself declares). Within one release the effects are compared, so reordered or superfluous settings restart nothing
- * either. The first compile with another release finds other effects, but the same wishes.
+ * a digest to two hashes: the effective hash (of what this release renders from cluster.yaml) and the declared hash (of
+ * what cluster.yaml itself declares). Within one release the effective hashes are compared, so reordered or superfluous
+ * settings restart nothing either. The first compile with another release finds other effective hashes, but the same
+ * declared ones.
  *
  * Each line is true on its own. So a merge conflict, a revert, or a cluster.json of another compile can cost a restart,
  * but can never hide a change from the nodes. An edit by hand could, so the check of a pull request believes only the
- * lines of its base. To stay true, the wish depends on neither defaults nor the schema.
+ * lines of its base. To stay true, the declared hash depends on neither defaults nor the schema.
  * Never change how it is computed (declared-digests.ts): every service of every user would restart.
  *
  * Containers keep the definition of an older release, and read the files of this one after a crash. So scripts and conf
@@ -60,8 +61,10 @@ export const CONTAINER_CHANGES: readonly ReleaseChangeNeedingNewContainer[] = [
   { release: '0.2.0', kind: 'be', benefit: 'a disk for spilled data' },
 ];
 
-export const nodeKindOfService = (name: ServiceName): ReleaseChangeNeedingNewContainer['kind'] | null =>
-  name === 'starrocks-fe' ? 'fe' : /^starrocks-(be|cn)/.test(name) ? 'be' : null;
+export function nodeKindOfService(name: ServiceName): ReleaseChangeNeedingNewContainer['kind'] | null {
+  if (name === 'starrocks-fe') return 'fe';
+  return /^starrocks-(be|cn)/.test(name) ? 'be' : null;
+}
 
 /** Returns the changes in this program that force a restart of the service even if cluster.yaml is unchanged. */
 const forcedRestarts = (name: ServiceName): readonly ReleaseChangeNeedingNewContainer[] =>
@@ -90,11 +93,13 @@ ${RELEASE_LINE_PREFIX}${CONTAINER_CHANGES[0]?.release}
  * @param files the contents of generated/, by path
  */
 export function containerChangesSince(files: ReadonlyMap<string, string>): readonly ReleaseChangeNeedingNewContainer[] {
-  const known = files.get(DIGESTS_FILE)?.split(RELEASE_LINE_PREFIX)[1]?.split('\n')[0];
+  const recordedRelease = files.get(DIGESTS_FILE)?.split(RELEASE_LINE_PREFIX)[1]?.split('\n')[0];
   // Without a release in digests.txt, tell 0.2.0 from 0.1.0 by monitoring/, which 0.1.0 did not write.
-  const release = known ?? ([...files.keys()].some(path => path.startsWith('monitoring/')) ? '0.2.0' : '0.1.0');
-  const first = CONTAINER_CHANGES.findIndex(change => change.release === release);
-  return first < 0 ? CONTAINER_CHANGES : CONTAINER_CHANGES.slice(0, first);
+  const hasMonitoring = [...files.keys()].some(path => path.startsWith('monitoring/'));
+  const release = recordedRelease ?? (hasMonitoring ? '0.2.0' : '0.1.0');
+
+  const index = CONTAINER_CHANGES.findIndex(change => change.release === release);
+  return index < 0 ? CONTAINER_CHANGES : CONTAINER_CHANGES.slice(0, index);
 }
 
 /**
@@ -109,7 +114,7 @@ export interface RecordedServiceDigest {
   readonly isFromOtherRelease: boolean;
 }
 
-/** The lines of digests.txt for each service. The key is the address and the service name, separated by a blank. */
+/** The lines of digests.txt for each service. The key is the address and the service name, separated by a space. */
 export type RecordedDigestsByService = ReadonlyMap<string, readonly RecordedServiceDigest[]>;
 
 /** The digests of the last compile, and the digests of what cluster.yaml declares now. */
@@ -130,40 +135,40 @@ const LINE = /^(\S+ \S+) ([0-9a-f]{64}) ([0-9a-f]{16}) ([0-9a-f]{16}|-)( earlier
 
 /** Parses digests.txt. It skips lines of any other form, such as the markers of a merge conflict. */
 export function parseDigestsFile(text: string): RecordedDigestsByService {
-  const found = new Map<string, RecordedServiceDigest[]>();
+  const digestsByService = new Map<string, RecordedServiceDigest[]>();
+
   for (const line of text.split('\n')) {
-    const [, service = '', digest = '', effect = '', wish = '', earlier] = LINE.exec(line) ?? [];
+    const [, service = '', digest = '', effectiveConfigHash = '', declaredConfigHash = '', earlier] =
+      LINE.exec(line) ?? [];
     if (service === '') continue;
-    const all = found.get(service) ?? [];
-    all.push({
-      digest,
-      effectiveConfigHash: effect,
-      declaredConfigHash: wish,
-      isFromOtherRelease: earlier !== undefined,
-    });
-    found.set(service, all);
+
+    const records = digestsByService.get(service) ?? [];
+    records.push({ digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: earlier !== undefined });
+    digestsByService.set(service, records);
   }
-  return found;
+
+  return digestsByService;
 }
 
-export const renderDigestsFile = (all: RecordedDigestsByService): string =>
-  `${HEADER}${[...all]
-    .flatMap(([service, known]) =>
-      known.map(({ digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease }) =>
-        [service, digest, effectiveConfigHash, declaredConfigHash, ...(isFromOtherRelease ? ['earlier'] : [])].join(
-          ' ',
-        ),
-      ),
-    )
-    .map(line => `${line}\n`)
-    .join('')}`;
+export function renderDigestsFile(digestsByService: RecordedDigestsByService): string {
+  const lines = [...digestsByService].flatMap(([service, records]) =>
+    records.map(record => renderLine(service, record)),
+  );
+  return `${HEADER}${lines.join('')}`;
+}
+
+function renderLine(service: string, record: RecordedServiceDigest): string {
+  const fields = [service, record.digest, record.effectiveConfigHash, record.declaredConfigHash];
+  if (record.isFromOtherRelease) fields.push('earlier');
+  return `${fields.join(' ')}\n`;
+}
 
 /** How many digests a service remembers, so that reverting an edit brings the earlier digest back. */
 const MAX_REMEMBERED_DIGESTS = 3;
 
 /**
  * Returns the digests to remember for a service, the current one first. A known digest stays current if the rendered
- * configuration (`effect`) or the declaration in cluster.yaml (`wish`) is unchanged.
+ * configuration or the declaration in cluster.yaml is unchanged.
  * @param now the hashes that this release computes
  */
 export function updateDigestHistory(
@@ -174,8 +179,10 @@ export function updateDigestHistory(
     known.find(({ effectiveConfigHash }) => effectiveConfigHash === now.effectiveConfigHash) ??
     known.find(({ declaredConfigHash }) => declaredConfigHash !== '-' && declaredConfigHash === now.declaredConfigHash);
   const digest = same?.digest ?? now.digest;
-  const others = known.filter(one => one.isFromOtherRelease && one.digest !== digest);
-  return [{ ...now, digest, isFromOtherRelease: digest !== now.digest }, ...others].slice(0, MAX_REMEMBERED_DIGESTS);
+
+  const current = { ...now, digest, isFromOtherRelease: digest !== now.digest };
+  const earlier = known.filter(record => record.isFromOtherRelease && record.digest !== digest);
+  return [current, ...earlier].slice(0, MAX_REMEMBERED_DIGESTS);
 }
 
 /**
@@ -191,29 +198,32 @@ function withForcedRestarts(name: ServiceName, digest: string): string {
  * configuration, both as this release defines them.
  */
 function currentDigests(
-  texts: ServiceDigestInputs,
+  inputs: ServiceDigestInputs,
   release: string,
 ): (address: string) => Pick<RecordedServiceDigest, 'digest' | 'effectiveConfigHash'> {
-  const [digestAt, effectAt] = [serviceDigestHasher(texts), effectiveConfigHasher(texts, release)];
+  const digestAt = serviceDigestHasher(inputs);
+  const effectiveHashAt = effectiveConfigHasher(inputs, release);
+
   return address => ({
-    digest: withForcedRestarts(texts.name, digestAt(address)),
-    effectiveConfigHash: withForcedRestarts(texts.name, effectAt(address)).slice(0, 16),
+    digest: withForcedRestarts(inputs.name, digestAt(address)),
+    effectiveConfigHash: withForcedRestarts(inputs.name, effectiveHashAt(address)).slice(0, 16),
   });
 }
 
 /** Whether a container with this digest already runs this Compose service with these files, and so needs no restart. */
 export function isContainerDigestCurrent(
   digest: string,
-  texts: ServiceDigestInputs,
+  inputs: ServiceDigestInputs,
   release: string,
   known: readonly RecordedServiceDigest[],
 ): boolean {
-  const now = currentDigests(texts, release)(serviceAddress(texts));
-  return (
-    digest === now.digest ||
-    known.some(one => one.digest === digest && one.effectiveConfigHash === now.effectiveConfigHash) ||
-    isDigestFromV010(digest, texts)
+  const now = currentDigests(inputs, release)(serviceAddress(inputs));
+  if (digest === now.digest) return true;
+
+  const isKept = known.some(
+    record => record.digest === digest && record.effectiveConfigHash === now.effectiveConfigHash,
   );
+  return isKept || isDigestFromV010(digest, inputs);
 }
 
 /**
@@ -233,43 +243,49 @@ export type ServiceDigestHistoryLookup = (
 export function createDigestHistoryLookup(
   cluster: Cluster,
   host: Host,
-  texts: ServiceDigestInputs,
+  inputs: ServiceDigestInputs,
   before: DigestHistory,
 ): ServiceDigestHistoryLookup {
-  const { name } = texts;
-  const givenAt = currentDigests(texts, cluster.version);
-  const wishAt = prepareWishDigest(cluster, host, texts, before.declaredConfigHashes);
+  const currentDigestsAt = currentDigests(inputs, cluster.version);
+  const declaredHashAt = declaredConfigHasher(cluster, host, inputs, before.declaredConfigHashes);
+
   return (address, files) => {
-    const { digest, effectiveConfigHash } = givenAt(address);
-    const declaredConfigHash = wishAt(address);
-    const key = `${address} ${name}`;
+    const { digest, effectiveConfigHash } = currentDigestsAt(address);
+    const declaredConfigHash = declaredHashAt(address);
+    const key = `${address} ${inputs.name}`;
+
     const known = before.recordedDigests.get(key);
     if (known !== undefined) return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
+
     const last = before.previousDigestsByService.get(key);
-    const isOf010 = last !== undefined && last !== digest && isDigestFromV010(last, { ...texts, files });
-    return [{ digest: isOf010 ? last : digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: isOf010 }];
+    const isFromV010 = last !== undefined && last !== digest && isDigestFromV010(last, { ...inputs, files });
+    return [
+      { digest: isFromV010 ? last : digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: isFromV010 },
+    ];
   };
 }
 
 /** Returns a function that hashes what cluster.yaml declares for a service at an address; `-` means no hash. */
-function prepareWishDigest(
+function declaredConfigHasher(
   cluster: Cluster,
   host: Host,
   { name, cache }: ServiceDigestInputs,
-  wishes: DeclaredConfigHashByHost,
+  hashesByHost: DeclaredConfigHashByHost,
 ): (address: string) => string {
   // Monitoring and proxy containers get no hash of their declaration. So any change of their rendered configuration
   // restarts them, even one that comes from an update of this program.
   if (nodeKindOfService(name) === null) return () => '-';
+
   const { images, fe_ports } = cluster;
   const ports = host.be.find(({ index }) => beServiceName(index) === name)?.ports;
-  const others = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
-  // Build the JSON of `[wish, ...others]` in two parts, so that the `others` part, which most machines share, is
+  const imageAndPorts = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
+  // Build the JSON of `[hostHash, ...imageAndPorts]` in two parts, so that the end, which most machines share, is
   // cached.
-  const end = cache.once('wish', JSON.stringify(others), () => canonicalJson(others).slice(1));
+  const end = cache.once('declared hash', JSON.stringify(imageAndPorts), () => canonicalJson(imageAndPorts).slice(1));
+
   return address => {
-    const wish = wishes.get(address);
-    return wish === undefined ? '-' : withForcedRestarts(name, sha256(`["${wish}",${end}`)).slice(0, 16);
+    const hostHash = hashesByHost.get(address);
+    return hostHash === undefined ? '-' : withForcedRestarts(name, sha256(`["${hostHash}",${end}`)).slice(0, 16);
   };
 }
 

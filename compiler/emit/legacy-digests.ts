@@ -70,7 +70,7 @@ const CONF = [COMPILED, '# ${NAME} is filled by StarRocks from the env file of t
  * Returns the layout that release 0.2.0 gave a conf or env file: its comments, blank lines and keys, in order. Returns
  * null for other files.
  */
-function layoutOf020(path: string, text: string): readonly string[] | null {
+function layoutOfV020(path: string, text: string): readonly string[] | null {
   if (path === 'conf/fe/fe.conf') {
     return [
       ...CONF,
@@ -87,6 +87,7 @@ function layoutOf020(path: string, text: string): readonly string[] | null {
       'internal_log_roll_num internal_log_delete_age big_query_log_roll_num big_query_log_delete_age',
     ];
   }
+
   if (/^conf\/[^/]+\/(be|cn)\.conf$/.test(path)) {
     return [
       ...CONF,
@@ -101,11 +102,13 @@ function layoutOf020(path: string, text: string): readonly string[] | null {
       'sys_log_level sys_log_roll_mode sys_log_roll_num',
     ];
   }
+
   if (path === 'starrocks-fe.env') {
     return [
       'HOST_IP HTTP_PORT RPC_PORT FE_QUERY_PORT EDIT_LOG_PORT DEFAULT_REPLICATION_NUM CLUSTER FE_ROLE FE_HEAP_MIB',
     ];
   }
+
   if (!/^[^/]+\.env$/.test(path)) return null;
   return [
     'HOST_IP BE_INDEX BE_PORT BE_HTTP_PORT HEARTBEAT_PORT BRPC_PORT STARLET_PORT CLUSTER BE_MEM_LIMIT',
@@ -121,39 +124,41 @@ export const linesWithoutCommentsOrBlanks = (text: string): string[] =>
  * then. Keys that 0.2.0 did not have go at the end.
  */
 export function toV020FileLayout(path: string, text: string): string {
-  const form = layoutOf020(path, text);
-  if (form === null) return text;
+  const layout = layoutOfV020(path, text);
+  if (layout === null) return text;
+
   // Remove only the first match, which is the compiler's own option. A user's copy of it comes later.
-  const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8_OPTION, '') : text;
-  const [ours = '', own = ''] = old.split(`\n${USER_CONF_SECTION_HEADING}\n`);
+  const oldText = path === 'conf/fe/fe.conf' ? text.replace(UTF_8_OPTION, '') : text;
+  const [compilerPart = '', userPart = ''] = oldText.split(`\n${USER_CONF_SECTION_HEADING}\n`);
   const settings = new Map(
-    linesWithoutCommentsOrBlanks(ours)
+    linesWithoutCommentsOrBlanks(compilerPart)
       .filter(line => !CONF_LINES_ADDED_AFTER_V020.has(line))
       .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]),
   );
-  const take = (key: string): string[] => {
+
+  const takeLine = (key: string): string[] => {
     const line = settings.get(key);
     settings.delete(key);
     return line === undefined ? [] : [line];
   };
-  const known = form.flatMap(entry => (/^(#|$)/.test(entry) ? [entry] : entry.split(' ').flatMap(take)));
-  const added = own === '' ? [] : ['', '# From cluster.yaml:', ...linesWithoutCommentsOrBlanks(own).sort()];
-  return [...known, ...settings.values(), ...added, ''].join('\n');
+
+  const knownLines = layout.flatMap(entry => (/^(#|$)/.test(entry) ? [entry] : entry.split(' ').flatMap(takeLine)));
+  const userLines =
+    userPart === '' ? [] : ['', '# From cluster.yaml:', ...linesWithoutCommentsOrBlanks(userPart).sort()];
+  return [...knownLines, ...settings.values(), ...userLines, ''].join('\n');
 }
 
 /** Returns the hash of a mounted file, which becomes part of the digest of each service that mounts the file. */
 export function mountedFileDigest(path: string, text: string): string {
   const code = linesWithoutCommentsOrBlanks(text).join('\n');
-  const same = CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
-  if (same !== undefined) return same;
+  const keptDigest = CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
+  if (keptDigest !== undefined) return keptDigest;
+
   if (path.startsWith('run/')) return sha256(code);
   if (path.startsWith('conf/grafana/datasources/')) return sha256(`${COMPILED}\n${code}\n`);
-  return sha256(
-    toV020FileLayout(
-      path,
-      text.replace(OWN_SECURITY_OPTIONS, OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length)),
-    ),
-  );
+
+  const oldText = text.replace(OWN_SECURITY_OPTIONS, OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length));
+  return sha256(toV020FileLayout(path, oldText));
 }
 
 /*
@@ -162,7 +167,7 @@ export function mountedFileDigest(path: string, text: string): string {
  * can no longer be converted back: nodes that still have such a digest then restart once.
  */
 
-const SCRIPTS: Readonly<Record<string, string>> = {
+const V010_SCRIPT_DIGESTS: Readonly<Record<string, string>> = {
   'run/bin/be-entrypoint.sh': '397783e1a986b7c3d5cece0a74c72f11e1a149fac67e9da0b64d5b60d961cc89',
   'run/bin/be-health-check.sh': 'c5ec45465b24fd74a48596ecc36bfeb96febb0c172bbc2dc4c9c0da2813d3b3f',
   'run/bin/fe-entrypoint.sh': '5ebd3637539d29abdfc237481bb1c822bfa5d78438cfece0e35b71a6df08306b',
@@ -170,10 +175,10 @@ const SCRIPTS: Readonly<Record<string, string>> = {
 
 const LINES_ADDED_SINCE =
   /^(# The container's log .*|# On the disk .*|(sys_log_to_console|(sys|audit)_log_enable_compress|profile_log_roll_size_mb|spill_local_storage_dir) = .*)\n/gm;
-const OPENED = /^JAVA_OPTS\w* = "(--add-opens=java\.base\/[\w.]+=ALL-UNNAMED ?){3}"$/m;
-const JAVA =
+const ADD_OPENS_LINE = /^JAVA_OPTS\w* = "(--add-opens=java\.base\/[\w.]+=ALL-UNNAMED ?){3}"$/m;
+const V010_JAVA_OPTS_LINE =
   'JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true -Xmx1536m -XX:+UseG1GC -Djava.security.policy=${STARROCKS_HOME}/conf/udf_security.policy"';
-const NIO = 'mysql_service_nio_enabled = ';
+const NIO_SETTING = 'mysql_service_nio_enabled = ';
 
 /** Sets of lines that 0.1.0 may have copied from cluster.yaml to a conf file, and that this release leaves out. */
 export const CONF_LINES_ONLY_IN_V010: readonly (readonly string[])[] = [
@@ -189,20 +194,23 @@ export const CONF_LINES_ONLY_IN_V010: readonly (readonly string[])[] = [
  * @param leftOut lines that 0.1.0 also wrote into conf files
  */
 export function fileDigestAsInV010(path: string, text: string, leftOut: readonly string[]): string {
-  const script = SCRIPTS[path];
-  if (script !== undefined) return script;
-  const [ours = '', ...own] = toV020FileLayout(path, text.replace(SECURITY_MANAGER_OPTION, '')).split(
-    `\n${USER_CONF_SECTION_HEADING}\n`,
-  );
-  const nio = own.some(lines => lines.includes(NIO)) ? '' : `${NIO}true\n`;
-  const written = ours
+  const scriptDigest = V010_SCRIPT_DIGESTS[path];
+  if (scriptDigest !== undefined) return scriptDigest;
+
+  const separator = `\n${USER_CONF_SECTION_HEADING}\n`;
+  const v020Text = toV020FileLayout(path, text.replace(SECURITY_MANAGER_OPTION, ''));
+  const [compilerPart = '', ...userParts] = v020Text.split(separator);
+
+  const nioLine = userParts.some(part => part.includes(NIO_SETTING)) ? '' : `${NIO_SETTING}true\n`;
+  const oldCompilerPart = compilerPart
     .replace(LINES_ADDED_SINCE, '')
-    .replace(OPENED, () => JAVA)
-    .replace(/^default_replication_num = .*\n/m, line => `${line}${nio}`);
-  if (leftOut.length === 0 || !path.endsWith('.conf'))
-    return sha256([written, ...own].join(`\n${USER_CONF_SECTION_HEADING}\n`));
-  const lines = [...own.flatMap(lines => lines.split('\n').filter(line => line !== '')), ...leftOut].sort();
-  return sha256(`${written}\n${USER_CONF_SECTION_HEADING}\n${lines.join('\n')}\n`);
+    .replace(ADD_OPENS_LINE, () => V010_JAVA_OPTS_LINE)
+    .replace(/^default_replication_num = .*\n/m, line => `${line}${nioLine}`);
+  if (leftOut.length === 0 || !path.endsWith('.conf')) return sha256([oldCompilerPart, ...userParts].join(separator));
+
+  const userLines = userParts.flatMap(part => part.split('\n').filter(line => line !== ''));
+  const oldUserLines = [...userLines, ...leftOut].sort();
+  return sha256(`${oldCompilerPart}${separator}${oldUserLines.join('\n')}\n`);
 }
 
 /**

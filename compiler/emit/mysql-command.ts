@@ -7,12 +7,13 @@ interface Cluster {
 
 /**
  * Returns the `mysql` command line that connects to the cluster as root.
- * @param moving the virtual IP or a proxy, and its port; if null, the command connects to the first FE
+ * @param endpoint the virtual IP or a proxy, and its port; if null, the command connects to the first FE
  */
 export function mysqlCommand(
   { hosts, master_host, fe_ports, password_env }: Cluster,
-  moving: { readonly address: string; readonly port: number } | null,
+  endpoint: { readonly address: string; readonly port: number } | null,
 ): string {
-  const first = hosts.find(({ fe }) => fe !== null)?.address ?? master_host;
-  return `mysql -h ${moving?.address ?? first} -P ${moving?.port ?? fe_ports.query_port} -u root${password_env === null ? '' : ' -p'}`;
+  const firstFe = hosts.find(({ fe }) => fe !== null)?.address ?? master_host;
+  const { address, port } = endpoint ?? { address: firstFe, port: fe_ports.query_port };
+  return `mysql -h ${address} -P ${port} -u root${password_env === null ? '' : ' -p'}`;
 }

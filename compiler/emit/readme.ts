@@ -22,23 +22,23 @@ export function renderReadme(cluster: Cluster): string {
   return `# The cluster ${escapeMarkdownText(cluster.name)}
 
 Compiled from \`cluster.yaml\`: change that file and run \`${shortCommand('compile')}\`. Do not edit the files in this folder.
-StarRocks ${escapeMarkdownText(cluster.version)} on ${count(cluster)}.
+StarRocks ${escapeMarkdownText(cluster.version)} on ${nodeCountsText(cluster)}.
 
 ${clusterDiagram(cluster)}
 
 ## Machines
 
-${machines(cluster)}
+${machinesTable(cluster)}
 
 ${markdownCodeSpan(cluster.master_host)} is the bootstrap FE. After the first start, any follower may be the leader: see \`SHOW FRONTENDS\`.
 
 All FEs have the same ports:
 
-${fePorts(cluster)}
+${fePortsTable(cluster)}
 
 ## Connect
 
-${connections(cluster)}
+${connectText(cluster)}
 
 ## Ports to open
 
@@ -50,7 +50,7 @@ ${monitoringText(cluster)}
 
 ## By hand
 
-${byHand(cluster)}
+${byHandText(cluster)}
 `;
 }
 
@@ -59,6 +59,7 @@ function monitoringText({ hosts }: Cluster): string {
   if (host?.monitoring == null)
     return `\`monitoring/\` has this cluster's scrape targets and alert rules for Prometheus, and two dashboards that Grafana imports.
 Begin with \`monitoring/prometheus.yml\`.`;
+
   const { ports } = host.monitoring;
   const url = (kind: MonitoringKind): string => `<http://${hostPort(host.address, ports[kind])}>`;
   return `Grafana at ${url('grafana')} shows whether the cluster is well. Prometheus is at ${url('prometheus')}, and
@@ -70,14 +71,16 @@ Alertmanager at ${url('alertmanager')}.${hasAlertmanagerConfig(host.monitoring) 
 const NO_RECEIVER = ` Nobody gets the alerts yet: write an \`alertmanager.yml\` under
 \`monitoring.alertmanager_files\` in \`cluster.yaml\`.`;
 
-function count({ hosts }: Cluster): string {
+function nodeCountsText({ hosts }: Cluster): string {
   const followers = hosts.filter(({ fe }) => fe?.role === 'follower').length;
   const observers = hosts.filter(({ fe }) => fe?.role === 'observer').length;
   const nodes = hosts.flatMap(({ be }) => be);
-  const computing = nodes.filter(({ index }) => index === 'cn').length;
+  const computeNodes = nodes.filter(({ index }) => index === 'cn').length;
+  const backends = nodes.length - computeNodes;
+
   const fes = `${plural(followers, 'FE follower')}${observers === 0 ? '' : `, ${plural(observers, 'FE observer')}`}`;
-  const bes = nodes.length === computing ? [] : [plural(nodes.length - computing, 'BE')];
-  const cns = computing === 0 ? [] : [plural(computing, 'compute node')];
+  const bes = backends === 0 ? [] : [plural(backends, 'BE')];
+  const cns = computeNodes === 0 ? [] : [plural(computeNodes, 'compute node')];
   return `${plural(hosts.length, 'machine')}: ${fes} and ${[...bes, ...cns].join(', ')}`;
 }
 
@@ -86,44 +89,41 @@ const table = (head: readonly string[], rows: readonly (readonly string[])[]): s
   [head, head.map(() => '---'), ...rows].map(row => `| ${row.join(' | ')} |`).join('\n');
 
 /** Writes a row for each service, so that every BE instance has columns for its ports. */
-function machines({ hosts, master_host }: Cluster): string {
+function machinesTable({ hosts, master_host }: Cluster): string {
   const head = ['machine', 'location', 'service', 'role', 'be_port', 'be_http_port', 'heartbeat', 'brpc', 'starlet'];
-  return table(
-    head,
-    hosts.flatMap(host => {
-      const place = [nameOf(host), escapeMarkdownText(host.labels.location ?? '')];
+  const rows = hosts.flatMap(host => serviceRows(host, master_host));
+  return table(head, rows);
+}
 
-      return [
-        ...(host.fe === null ? [] : [[...place, 'starrocks-fe', feRoleLabel(host, master_host), '', '', '', '', '']]),
-        ...host.be.map(({ index, ports }) => [
-          ...place,
-          beServiceName(index),
-          index === 'cn' ? 'CN' : 'BE',
-          `${ports.be_port}`,
-          `${ports.be_http_port}`,
-          `${ports.heartbeat_service_port}`,
-          `${ports.brpc_port}`,
-          `${ports.starlet_port}`,
-        ]),
-        ...auxiliaryServicesOnHost(host).map(name => [
-          ...place,
-          auxiliaryServiceName(name),
-          isMonitoringTool(name) ? 'monitoring' : 'for clients',
-          '',
-          '',
-          '',
-          '',
-          '',
-        ]),
-      ];
-    }),
-  );
+function serviceRows(host: Host, masterHost: string): string[][] {
+  const place = [nameOf(host), escapeMarkdownText(host.labels.location ?? '')];
+  const noPorts = ['', '', '', '', ''];
+
+  const feRows = host.fe === null ? [] : [[...place, 'starrocks-fe', feRoleLabel(host, masterHost), ...noPorts]];
+  const beRows = host.be.map(({ index, ports }) => [
+    ...place,
+    beServiceName(index),
+    index === 'cn' ? 'CN' : 'BE',
+    `${ports.be_port}`,
+    `${ports.be_http_port}`,
+    `${ports.heartbeat_service_port}`,
+    `${ports.brpc_port}`,
+    `${ports.starlet_port}`,
+  ]);
+  const toolRows = auxiliaryServicesOnHost(host).map(kind => [
+    ...place,
+    auxiliaryServiceName(kind),
+    isMonitoringTool(kind) ? 'monitoring' : 'for clients',
+    ...noPorts,
+  ]);
+  return [...feRows, ...beRows, ...toolRows];
 }
 
 const nameOf = ({ address, maintenance }: Host): string =>
   `${escapeMarkdownText(address)}${maintenance ? ' (in maintenance)' : ''}`;
 
-const fePorts = ({ fe_ports }: Cluster): string => table(Object.keys(fe_ports), [Object.values(fe_ports).map(String)]);
+const fePortsTable = ({ fe_ports }: Cluster): string =>
+  table(Object.keys(fe_ports), [Object.values(fe_ports).map(String)]);
 
 /** Where clients connect. */
 interface ClientEndpoints {
@@ -144,6 +144,7 @@ function clientEndpoints(cluster: Cluster): ClientEndpoints {
       http_port: cluster.fe_ports.http_port,
       description: 'Every FE accepts queries. List several FEs, so that the client can fail over.',
     };
+
   const { address, hosts, port, http_port } = proxy;
   const withPort = (number: number): string => hosts.map(host => markdownCodeSpan(hostPort(host, number))).join(' or ');
   return {
@@ -157,16 +158,18 @@ function clientEndpoints(cluster: Cluster): ClientEndpoints {
   };
 }
 
-function connections(cluster: Cluster): string {
-  const { master_host, user, password_env } = cluster;
+function connectText(cluster: Cluster): string {
+  const { master_host, password_env } = cluster;
   const { addresses, port, http_port, description } = clientEndpoints(cluster);
   const [first = master_host] = addresses;
-  const several = addresses.slice(0, 3).map(address => hostPort(address, port));
+  const jdbcEndpoints = addresses.slice(0, 3).map(address => hostPort(address, port));
+
   const node = cluster.shared_data === null ? 'BE' : 'compute node';
   const load =
     firstProxy(cluster) === undefined
       ? { way: `the FE redirects to a ${node}, so the client must reach both`, curl: 'curl --location-trusted' }
       : { way: `HAProxy passes it on to a ${node}`, curl: 'curl' };
+
   return `${description}
 
 MySQL client:
@@ -175,25 +178,27 @@ MySQL client:
 
 JDBC:
 
-    jdbc:mysql:${several.length > 1 ? 'loadbalance:' : ''}//${several.join(',')}/
+    jdbc:mysql:${jdbcEndpoints.length > 1 ? 'loadbalance:' : ''}//${jdbcEndpoints.join(',')}/
 
 Stream load (${load.way}):
 
     ${load.curl} -u root${password_env === null ? ':' : ''} -H "Expect: 100-continue" -T FILE http://${hostPort(first, http_port)}/api/DATABASE/TABLE/_stream_load
 
-${
-  password_env === null
-    ? 'root has no password: set one (`starrocks.password` in `cluster.yaml`) before anybody else can reach these ports.'
-    : user === 'root'
-      ? `root's password is where the deploy takes it from: the variable ${markdownCodeSpan(password_env)}.`
-      : `Deploys log in as ${markdownCodeSpan(user)}, with the password in the variable ${markdownCodeSpan(password_env)}. On a new cluster, root has the same one until it is changed.`
-}`;
+${passwordText(cluster)}`;
+}
+
+function passwordText({ user, password_env }: Cluster): string {
+  if (password_env === null)
+    return 'root has no password: set one (`starrocks.password` in `cluster.yaml`) before anybody else can reach these ports.';
+  if (user === 'root')
+    return `root's password is where the deploy takes it from: the variable ${markdownCodeSpan(password_env)}.`;
+  return `Deploys log in as ${markdownCodeSpan(user)}, with the password in the variable ${markdownCodeSpan(password_env)}. On a new cluster, root has the same one until it is changed.`;
 }
 
 const firstProxy = ({ hosts }: Cluster): ClientProxy | undefined => hosts.flatMap(host => host.proxy ?? [])[0];
 
 /** Returns the proxy settings if the cluster has `clients.address`; otherwise null. */
-function movingProxy(cluster: Cluster): (ClientProxy & { readonly address: string }) | null {
+function proxyWithVirtualIp(cluster: Cluster): (ClientProxy & { readonly address: string }) | null {
   const proxy = firstProxy(cluster);
   return proxy === undefined || proxy.address === null ? null : { ...proxy, address: proxy.address };
 }
@@ -215,83 +220,79 @@ function machineGroups(cluster: Cluster): MachineGroup[] {
   });
 }
 
-const numbers = (ports: readonly NeededPort[]): string => ports.map(({ port }) => port).join(', ');
+const portNumbers = (ports: readonly NeededPort[]): string => ports.map(({ port }) => port).join(', ');
 
 const PROTOCOLS: Readonly<Partial<Record<NeededPort['portName'], string>>> = { query_port: 'MySQL', http_port: 'HTTP' };
 
 /** Returns the rows for clients. Only those that load need the HTTP port of the BEs. */
 function clientRows(cluster: Cluster, { name, nodes }: MachineGroup): string[][] {
-  const all = neededPorts(cluster, ['clients'], nodes);
-  const forLoads = all.filter(({ portName }) => portName === 'be_http_port');
-  const others = all
-    .filter(one => !forLoads.includes(one))
+  const ports = neededPorts(cluster, ['clients'], nodes);
+  const loadPorts = ports.filter(({ portName }) => portName === 'be_http_port');
+  const labelledPorts = ports
+    .filter(port => !loadPorts.includes(port))
     .map(({ port, portName }) => `${port} (${PROTOCOLS[portName] ?? escapeMarkdownText(portName)})`);
   const loaders = `clients that load${firstProxy(cluster) === undefined ? '' : ' without HAProxy'}`;
-  return [
-    ...(others.length === 0 ? [] : [['clients', name, others.join(', ')]]),
-    ...(forLoads.length === 0 ? [] : [[loaders, name, `${numbers(forLoads)} (stream load is redirected there)`]]),
-  ];
+
+  const rows: string[][] = [];
+  if (labelledPorts.length > 0) rows.push(['clients', name, labelledPorts.join(', ')]);
+  if (loadPorts.length > 0) rows.push([loaders, name, `${portNumbers(loadPorts)} (stream load is redirected there)`]);
+  return rows;
 }
 
 /** Returns the README's table of ports to open in firewalls. */
 function portsToOpen(cluster: Cluster): string {
   const groups = machineGroups(cluster);
   const rowsFrom = (from: string, caller: Caller): string[][] =>
-    groups.map(({ name, nodes }) => [from, name, numbers(neededPorts(cluster, [caller], nodes))]);
-  const ssh = [...new Set(cluster.hosts.map(({ ssh: { port } }) => port))].sort((a, b) => a - b);
-  const moving = movingProxy(cluster);
-  const rows = table(
-    ['from', 'to', 'TCP ports'],
-    [
-      ...groups.flatMap(group => clientRows(cluster, group)),
-      ...groups.flatMap(({ name, kind }) => rowsFrom(name, kind)),
-      ...cluster.hosts.flatMap(host => toolPorts(host)),
-      ...cluster.hosts.flatMap(({ address, proxy }) =>
-        proxy === null
-          ? []
-          : [
-              ['clients', escapeMarkdownText(address), `${proxy.port} (MySQL), ${proxy.http_port} (HTTP)`],
-              ...rowsFrom(escapeMarkdownText(address), 'haproxy'),
-            ],
-      ),
-      ...(moving === null
-        ? []
-        : [['clients', escapeMarkdownText(moving.address), `${moving.port} (MySQL), ${moving.http_port} (HTTP)`]]),
-      ...rowsFrom('Prometheus', 'prometheus'),
-      ['the machine that deploys', 'every machine', `${ssh.join(', ')} (SSH, which carries the SQL too)`],
-    ],
-  );
+    groups.map(({ name, nodes }) => [from, name, portNumbers(neededPorts(cluster, [caller], nodes))]);
+  const sshPorts = [...new Set(cluster.hosts.map(({ ssh: { port } }) => port))].sort((a, b) => a - b);
+  const virtualIp = proxyWithVirtualIp(cluster);
+
+  const rows = [
+    ...groups.flatMap(group => clientRows(cluster, group)),
+    ...groups.flatMap(({ name, kind }) => rowsFrom(name, kind)),
+    ...cluster.hosts.flatMap(monitoringRows),
+    ...cluster.hosts.flatMap(({ address, proxy }) =>
+      proxy === null ? [] : [proxyRow(address, proxy), ...rowsFrom(escapeMarkdownText(address), 'haproxy')],
+    ),
+    ...(virtualIp === null ? [] : [proxyRow(virtualIp.address, virtualIp)]),
+    ...rowsFrom('Prometheus', 'prometheus'),
+    ['the machine that deploys', 'every machine', `${sshPorts.join(', ')} (SSH, which carries the SQL too)`],
+  ];
+
+  const members = groups.map(({ name, hosts }) => `${name}: ${abbreviatedHostList(hosts)}.`).join(' ');
   const vrrp =
-    moving === null
+    virtualIp === null
       ? ''
-      : `\n\nAlso let IP protocol 112 (VRRP), which has no ports, pass between ${moving.hosts.map(escapeMarkdownText).join(' and ')}. Otherwise each of them takes ${escapeMarkdownText(moving.address)}.`;
-  return `${groups.map(({ name, hosts }) => `${name}: ${listed(hosts)}.`).join(' ')}\n\n${rows}${vrrp}`;
+      : `\n\nAlso let IP protocol 112 (VRRP), which has no ports, pass between ${virtualIp.hosts.map(escapeMarkdownText).join(' and ')}. Otherwise each of them takes ${escapeMarkdownText(virtualIp.address)}.`;
+  return `${members}\n\n${table(['from', 'to', 'TCP ports'], rows)}${vrrp}`;
 }
 
-const toolPorts = ({ address, monitoring }: Host): string[][] =>
-  monitoring === null
-    ? []
-    : [
-        [
-          'people',
-          escapeMarkdownText(address),
-          `${monitoring.ports.grafana} (Grafana), ${monitoring.ports.prometheus} (Prometheus), ${monitoring.ports.alertmanager} (Alertmanager)`,
-        ],
-      ];
+const proxyRow = (address: string, { port, http_port }: ClientProxy): string[] => [
+  'clients',
+  escapeMarkdownText(address),
+  `${port} (MySQL), ${http_port} (HTTP)`,
+];
+
+function monitoringRows({ address, monitoring }: Host): string[][] {
+  if (monitoring === null) return [];
+
+  const { grafana, prometheus, alertmanager } = monitoring.ports;
+  const ports = `${grafana} (Grafana), ${prometheus} (Prometheus), ${alertmanager} (Alertmanager)`;
+  return [['people', escapeMarkdownText(address), ports]];
+}
 
 /**
  * The most machines that a sentence of the README names. It only counts the rest, which the table of machines lists.
  */
 const MAX_NAMED_HOSTS = 5;
 
-function listed(hosts: readonly Host[]): string {
-  const named = hosts.slice(0, MAX_NAMED_HOSTS).map(({ address }) => escapeMarkdownText(address));
-  return [...named, ...(hosts.length > MAX_NAMED_HOSTS ? [`and ${hosts.length - MAX_NAMED_HOSTS} more`] : [])].join(
-    ', ',
-  );
+function abbreviatedHostList(hosts: readonly Host[]): string {
+  const names = hosts.slice(0, MAX_NAMED_HOSTS).map(({ address }) => escapeMarkdownText(address));
+  if (hosts.length > MAX_NAMED_HOSTS) names.push(`and ${hosts.length - MAX_NAMED_HOSTS} more`);
+  return names.join(', ');
 }
 
-function byHand({ hosts, master_host, password_env }: Cluster): string {
+function byHandText({ hosts, master_host, password_env }: Cluster): string {
   const folders = [...new Set(hosts.map(({ deploy_dir }) => deploy_dir))].map(markdownCodeSpan).join(' or ');
   return `Each folder under \`hosts/\` is self-contained. Copy it, with its dot file, to ${folders} on its machine and run
 \`docker compose up -d\` there, on the machines in any order.${
@@ -320,10 +321,11 @@ const MAX_DRAWN_HOSTS = 12;
 function clusterDiagram({ hosts, fe_ports, master_host }: Cluster): string {
   const drawn = hosts.slice(0, MAX_DRAWN_HOSTS);
   const rest = hosts.length - drawn.length;
+
   const lines = [
     'flowchart LR',
     `  clients(["clients"])`,
-    ...drawn.flatMap((host, index) => box(host, index, master_host)),
+    ...drawn.flatMap((host, index) => machineBox(host, index, master_host)),
     ...(rest > 0 ? [`  more["and ${rest} more"]`] : []),
     ...drawn.flatMap(({ fe }, index) =>
       fe === null ? [] : [`  clients -- "MySQL ${fe_ports.query_port}" --> f${index}`],
@@ -336,7 +338,7 @@ function clusterDiagram({ hosts, fe_ports, master_host }: Cluster): string {
 const feRoleLabel = ({ fe, address }: Host, masterHost: string): string =>
   `${fe?.role}${address === masterHost ? ', bootstrap' : ''}`;
 
-function box(host: Host, index: number, masterHost: string): string[] {
+function machineBox(host: Host, index: number, masterHost: string): string[] {
   return [
     `  subgraph h${index}["${escapeMermaidLabel(host.address)}"]`,
     ...(host.fe === null ? [] : [`    f${index}["FE ${feRoleLabel(host, masterHost)}"]`]),

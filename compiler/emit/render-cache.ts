@@ -25,6 +25,7 @@ export class RenderCache {
       ...haproxyServices(host),
       ...keepalivedServices(host),
     ];
+
     return getOrCreate(this.#composeFilesByShape, JSON.stringify(services), () => ({
       text: composeText(services),
       services: services.map(([name, service]) => ({ name, definitionJson: composeServiceJson(service) })),
@@ -44,15 +45,12 @@ export class RenderCache {
 
   /**
    * Returns the cached text for this key, and calls `make` only the first time.
-   * @param what names the kind of text
-   * @param from the rest of the cache key; it must cover everything that the text depends on
+   * @param kind names the kind of text
+   * @param key must cover everything that a text of this kind depends on
    */
-  once(what: string, from: string, make: () => string): string {
-    return getOrCreate(
-      getOrCreate(this.#textsByKindAndKey, what, () => new Map<string, string>()),
-      from,
-      make,
-    );
+  once(kind: string, key: string, make: () => string): string {
+    const textsByKey = getOrCreate(this.#textsByKindAndKey, kind, () => new Map<string, string>());
+    return getOrCreate(textsByKey, key, make);
   }
 }
 
@@ -62,9 +60,10 @@ export const composeServiceJson = (service: object): string =>
 
 /** Returns the value of a key, and makes it if the map has none. */
 export function getOrCreate<T>(map: Map<string, T>, key: string, make: () => T): T {
-  const there = map.get(key);
-  if (there !== undefined) return there;
-  const made = make();
-  map.set(key, made);
-  return made;
+  const existing = map.get(key);
+  if (existing !== undefined) return existing;
+
+  const created = make();
+  map.set(key, created);
+  return created;
 }

@@ -35,22 +35,25 @@ const CAPACITY = /,capacity:\d+/g;
  * Returns the digest of a service that is new or has changed. It covers the service as Compose renders it, the files
  * that it mounts, and its env without the variables for joining the cluster, all in the layout of release 0.2.0.
  */
-export const serviceDigest = (of: ServiceDigestInputs): string => serviceDigestHasher(of)(serviceAddress(of));
+export const serviceDigest = (inputs: ServiceDigestInputs): string =>
+  serviceDigestHasher(inputs)(serviceAddress(inputs));
 
-/** Returns a service's digest for a machine's address. One function serves all machines that differ only in address. */
+/** Returns a service's digest for a machine's address. It serves all machines that differ only in address. */
 export type AddressToDigestFunction = (address: string) => string;
 
-export const serviceDigestHasher = (of: ServiceDigestInputs): AddressToDigestFunction =>
-  hashPerAddress(of, 'service', any =>
-    digestInput(any, renderDefinition(any), (path, text) => of.cache.fileDigest(path, text)),
+export const serviceDigestHasher = (inputs: ServiceDigestInputs): AddressToDigestFunction =>
+  hashPerAddress(inputs, 'service', template =>
+    digestInput(template, renderDefinition(template), (path, text) => inputs.cache.fileDigest(path, text)),
   );
 
 /** Matches the HOST_IP line, the only line in which the files of otherwise equal machines differ. */
 const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
 
 /** Returns the address of the machine; '' for a service without an env file. */
-export const serviceAddress = ({ name, files }: ServiceDigestInputs): string =>
-  OWN_ADDRESS.exec(files.find(file => file.services.includes(name) && ENV_FILE.test(file.path))?.text ?? '')?.[1] ?? '';
+export function serviceAddress({ name, files }: ServiceDigestInputs): string {
+  const envFile = files.find(file => file.services.includes(name) && ENV_FILE.test(file.path));
+  return OWN_ADDRESS.exec(envFile?.text ?? '')?.[1] ?? '';
+}
 
 /** Returns the file with HOST_IP set to this address, if it is an env file. */
 export const replaceHostIpInEnvFile = (file: MountedFile, address: string): MountedFile =>
@@ -63,37 +66,45 @@ export const replaceHostIpInEnvFile = (file: MountedFile, address: string): Moun
 const ANY_ADDRESS = 'HOST_IP=<any>';
 
 /**
- * Returns a function that hashes the result of `make` for an address. `make` runs once for all machines that differ
+ * Returns a function that hashes the result of `render` for an address. `render` runs once for all machines that differ
  * only in their address.
- * @param what part of the cache key; it must cover all inputs of `make` other than `of`
- * @param make must keep the HOST_IP line as it is
+ * @param purpose part of the cache key; it must cover all that `render` reads besides its argument
+ * @param render must keep the HOST_IP line as it is
  */
 function hashPerAddress(
-  of: ServiceDigestInputs,
-  what: string,
-  make: (of: ServiceDigestInputs) => string,
+  inputs: ServiceDigestInputs,
+  purpose: string,
+  render: (template: ServiceDigestInputs) => string,
 ): AddressToDigestFunction {
-  const { name, definitionJson, cache } = of;
-  const own = of.files.filter(file => file.services.includes(name));
-  const env = own.find(({ path }) => ENV_FILE.test(path));
-  const [line] = OWN_ADDRESS.exec(env?.text ?? '') ?? [];
-  if (env === undefined || line === undefined) return () => sha256(make(of));
-  const any = { ...env, text: env.text.replace(line, ANY_ADDRESS) };
-  const texts = own.map(file => [file.path, file === env ? any.text : cache.sha256(file.text)]);
-  const made = cache.once(definitionJson, JSON.stringify([what, name, of.env, of.deploy_dir, texts]), () =>
-    make({ ...of, files: own.map(file => (file === env ? any : file)) }),
+  const { name, definitionJson, cache } = inputs;
+  const mounted = inputs.files.filter(file => file.services.includes(name));
+  const envFile = mounted.find(({ path }) => ENV_FILE.test(path));
+  const [addressLine] = OWN_ADDRESS.exec(envFile?.text ?? '') ?? [];
+  if (envFile === undefined || addressLine === undefined) return () => sha256(render(inputs));
+
+  const envTemplate = { ...envFile, text: envFile.text.replace(addressLine, ANY_ADDRESS) };
+  const fileKeys = mounted.map(file => [file.path, file === envFile ? envTemplate.text : cache.sha256(file.text)]);
+  const cacheKey = JSON.stringify([purpose, name, inputs.env, inputs.deploy_dir, fileKeys]);
+  const rendered = cache.once(definitionJson, cacheKey, () =>
+    render({ ...inputs, files: mounted.map(file => (file === envFile ? envTemplate : file)) }),
   );
-  const at = made.lastIndexOf(ANY_ADDRESS);
-  return address => sha256(`${made.slice(0, at)}HOST_IP=${address}${made.slice(at + ANY_ADDRESS.length)}`);
+
+  const index = rendered.lastIndexOf(ANY_ADDRESS);
+  const before = rendered.slice(0, index);
+  const after = rendered.slice(index + ANY_ADDRESS.length);
+  return address => sha256(`${before}HOST_IP=${address}${after}`);
 }
 
 /** Whether release 0.1.0 gave this digest to a service with these settings. */
-export function isDigestFromV010(given: string, of: ServiceDigestInputs): boolean {
-  const [, address = ''] = OWN_ADDRESS.exec(of.files.find(({ path }) => ENV_FILE.test(path))?.text ?? '') ?? [];
-  const definition = composeServiceAsInV010(renderDefinition(of), address);
-  return CONF_LINES_ONLY_IN_V010.some(
-    lines => given === sha256(digestInput(of, definition, (path, text) => fileDigestAsInV010(path, text, lines))),
-  );
+export function isDigestFromV010(digest: string, inputs: ServiceDigestInputs): boolean {
+  const envFile = inputs.files.find(({ path }) => ENV_FILE.test(path));
+  const [, address = ''] = OWN_ADDRESS.exec(envFile?.text ?? '') ?? [];
+  const definition = composeServiceAsInV010(renderDefinition(inputs), address);
+
+  return CONF_LINES_ONLY_IN_V010.some(lines => {
+    const hashed = digestInput(inputs, definition, (path, text) => fileDigestAsInV010(path, text, lines));
+    return digest === sha256(hashed);
+  });
 }
 
 /** Returns the text that a digest is the hash of. */
@@ -120,7 +131,7 @@ function digestInput(
 const renderDefinition = ({ definitionJson, env, deploy_dir }: ServiceDigestInputs): string =>
   definitionJson
     // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
-    .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (all, name?: string) => (name === undefined ? all : String(env[name])))
+    .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (match, name?: string) => (name === undefined ? match : String(env[name])))
     // Make paths that begin with `./` absolute. An escaped quote is inside a value, and begins no path.
     .replace(/(?<!\\)"\.\//g, () => `"${deploy_dir}/`);
 
@@ -129,30 +140,29 @@ const renderDefinition = ({ definitionJson, env, deploy_dir }: ServiceDigestInpu
  * order of settings, and settings that have no effect.
  * @param release the StarRocks release, which determines the defaults
  */
-export const effectiveConfigHasher = (of: ServiceDigestInputs, release: string): AddressToDigestFunction =>
-  hashPerAddress(of, `effect on ${release}`, any => effectText(any, release));
+export const effectiveConfigHasher = (inputs: ServiceDigestInputs, release: string): AddressToDigestFunction =>
+  hashPerAddress(inputs, `effect on ${release}`, template => effectiveConfigText(template, release));
 
-function effectText(of: ServiceDigestInputs, release: string): string {
-  const mounted = of.files
-    .filter(file => file.services.includes(of.name))
+function effectiveConfigText(inputs: ServiceDigestInputs, release: string): string {
+  const mounted = inputs.files
+    .filter(file => file.services.includes(inputs.name))
     .map(({ path, text }) => {
-      if (ENV_FILE.test(path))
-        return [
-          path,
-          linesWithoutCommentsOrBlanks(
-            withoutEnvKeys(text, envKeysForJoiningCluster(path)).replace(CAPACITY, ''),
-          ).sort(),
-        ];
-      return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.cache.fileDigest(path, text)];
+      if (ENV_FILE.test(path)) return [path, effectiveEnvLines(path, text)];
+      if (isConfFile(path)) return [path, effectiveConfLines(path, text, release)];
+      return [path, inputs.cache.fileDigest(path, text)];
     });
-  const definition = JSON.parse(renderDefinition(of)) as Definition;
-  return canonicalJson([
-    effectiveDefinition(definition, JSON.stringify([definition.command, mounted])),
-    mounted.sort(),
-  ]);
+
+  const definition = JSON.parse(renderDefinition(inputs)) as Definition;
+  const referringText = JSON.stringify([definition.command, mounted]);
+  return canonicalJson([effectiveDefinition(definition, referringText), mounted.sort()]);
 }
 
-const effectiveLines = (path: string, text: string, release: string): string[] =>
+function effectiveEnvLines(path: string, text: string): string[] {
+  const effective = withoutEnvKeys(text, envKeysForJoiningCluster(path)).replace(CAPACITY, '');
+  return linesWithoutCommentsOrBlanks(effective).sort();
+}
+
+const effectiveConfLines = (path: string, text: string, release: string): string[] =>
   linesWithoutCommentsOrBlanks(text)
     .filter(line => {
       const [, name = '', value = ''] = /^(\w+) = (.*)$/.exec(line) ?? [];
@@ -170,19 +180,21 @@ interface Definition {
 
 /**
  * Returns a Compose service in sorted form, without variables and mounted scripts that have no effect.
- * @param named all text that may start a script or read a file of the container
+ * @param referringText all text that may start a script or read a file of the container
  */
 function effectiveDefinition(
-  { command = [], environment = [], volumes, ...others }: Definition,
-  named: string,
+  { command = [], environment = [], volumes, ...otherKeys }: Definition,
+  referringText: string,
 ): object {
-  const names = command.indexOf('--');
+  // The extra hosts appear before `--`, and their order has no effect.
+  const extraHostsEnd = command.indexOf('--') + 1;
+
   return {
-    ...others,
-    command: [...command.slice(0, names + 1).sort(), ...command.slice(names + 1)],
+    ...otherKeys,
+    command: [...command.slice(0, extraHostsEnd).sort(), ...command.slice(extraHostsEnd)],
     environment: environment.filter(variable => !isAppEnvVariable(variable.split('=')[0] ?? '')).sort(),
     volumes: volumes
-      .filter(one => typeof one === 'string' || !isUnusedScript(one.target, named))
+      .filter(volume => typeof volume === 'string' || !isUnusedScript(volume.target, referringText))
       .map(canonicalJson)
       .sort(),
   };
@@ -200,17 +212,19 @@ export function digestInputsFromHostFolder(
 ): ServiceDigestInputs {
   const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
   const definition = composeServiceJson(services?.[name] ?? {});
+
   const mounted = host.files.flatMap(({ path, mode, service }): MountedFile[] => {
     // A file without a `service` is mounted by several services or by none, so look for its path in the Compose
     // service.
     const isMounted = service === name || (service === null && definition.includes(`/${path}`));
     return isMounted ? [{ path, mode, text: files.get(path) ?? '', services: [name] }] : [];
   });
-  const env = envOf(files.get('.env') ?? '');
+
+  const env = parseEnvValues(files.get('.env') ?? '');
   return { name, definitionJson: definition, env, deploy_dir: host.deploy_dir, files: mounted, cache };
 }
 
-const envOf = (text: string): EnvValues =>
+const parseEnvValues = (text: string): EnvValues =>
   Object.fromEntries(
     text.split('\n').flatMap(line => {
       const [, key, value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
@@ -229,7 +243,7 @@ export const isAppEnvVariable = (variable: string): boolean => APP_ENV_VARIABLES
 /**
  * Whether a mounted file is a script that nothing refers to, such as the entrypoint of a hand-made container. Adding or
  * removing it restarts nothing.
- * @param named all text that could start a script in the container, such as its conf file and its environment
+ * @param referringText all text that could start a script in the container, such as its conf file and its environment
  */
-export const isUnusedScript = (target: string, named: string): boolean =>
-  target.endsWith('.sh') && !named.includes(target);
+export const isUnusedScript = (target: string, referringText: string): boolean =>
+  target.endsWith('.sh') && !referringText.includes(target);

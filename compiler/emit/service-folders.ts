@@ -11,8 +11,10 @@ export const starRocksHome = (kind: 'fe' | 'be'): string => `${STARROCKS_ROOT}/$
 export const BE_SPILL_MOUNT = `${STARROCKS_ROOT}/be/spill`;
 
 /** Returns the Compose service name of a BE instance: `starrocks-be`, `starrocks-be-1` and so on, or `starrocks-cn`. */
-export const beServiceName = (index: BeIndex): ServiceName =>
-  index === 'cn' ? 'starrocks-cn' : index === 0 ? 'starrocks-be' : `starrocks-be-${index}`;
+export function beServiceName(index: BeIndex): ServiceName {
+  if (index === 'cn') return 'starrocks-cn';
+  return index === 0 ? 'starrocks-be' : `starrocks-be-${index}`;
+}
 
 /** `be`, `be-1` …, `cn`: the name of a BE's folders under conf/, log/ and data/. */
 export const beFolderName = (index: BeIndex): string => beServiceName(index).replace('starrocks-', '');
@@ -68,17 +70,19 @@ export function feMountedFolders(host: Host): MountedFolder[] {
 
 export function beMountedFolders(host: Host, be: Be): MountedFolder[] {
   const folder = beFolderName(be.index);
+  const storage = be.storage.map(
+    (_, position): MountedFolder => ({
+      use: 'storage',
+      host: onMachine(host, storageHostPath(be, position)),
+      container: storageContainerPath(position),
+    }),
+  );
+  const spill: MountedFolder[] =
+    be.folders.spill === null ? [] : [{ use: 'spill', host: be.folders.spill, container: BE_SPILL_MOUNT }];
+
   return [
-    ...be.storage.map(
-      (_, position): MountedFolder => ({
-        use: 'storage',
-        host: onMachine(host, storageHostPath(be, position)),
-        container: storageContainerPath(position),
-      }),
-    ),
-    ...(be.folders.spill === null
-      ? []
-      : [{ use: 'spill', host: be.folders.spill, container: BE_SPILL_MOUNT } as const]),
+    ...storage,
+    ...spill,
     { use: 'log', host: onMachine(host, beLogHostPath(be)), container: `${STARROCKS_ROOT}/be/log` },
     { use: 'conf', host: onMachine(host, `./conf/${folder}`), container: `${STARROCKS_ROOT}/run/conf/be` },
     { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
