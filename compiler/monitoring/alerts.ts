@@ -1,4 +1,4 @@
-import { type BackupSettings, backupOverdueSeconds } from '../contract/cluster-json.ts';
+import { backupOverdueSeconds } from '../contract/cluster-json.ts';
 import { npmCommand, withNpmCommands } from '../diagnostics/command-text.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import type { AlertRule } from '../health/health-check.ts';
@@ -26,13 +26,14 @@ type Times = Readonly<Partial<Record<keyof typeof BACKUP_TIME_METRICS, Date | nu
 export function renderBackupTimeRules(cluster: string, times: Times): string {
   const rules = (['last', 'proven', 'flawed'] as const).flatMap(kind => {
     const time = times[kind] ?? null;
-    return time === null
-      ? []
-      : `      - record: ${BACKUP_TIME_METRICS[kind]}
+    if (time === null) return [];
+
+    return `      - record: ${BACKUP_TIME_METRICS[kind]}
         expr: vector(${Math.floor(time.getTime() / 1000)})
         labels: { cluster: ${JSON.stringify(cluster)} }
 `;
   });
+
   return `# Written by each backup.
 groups:
   - name: ${JSON.stringify(`starrocks-${cluster}-backups`)}
@@ -50,8 +51,10 @@ const HEADER = `# ${GENERATED_NOTICE}
 export const RULES_LOADED_METRIC = 'cluster:starrocks_targets:count';
 
 /** Returns monitoring/alerts.yml, rules for Prometheus. */
-export const renderAlertRules = (cluster: Cluster): string => {
-  const { name, backup, shared_data } = cluster;
+export function renderAlertRules(cluster: Cluster): string {
+  const { name } = cluster;
+  const rules = [...healthAlertRules(cluster), ...backupAlertRules(cluster)];
+
   return `${HEADER}groups:
   - name: ${JSON.stringify(`starrocks-${name}`)}
     rules:
@@ -60,14 +63,14 @@ export const renderAlertRules = (cluster: Cluster): string => {
         expr: |-
           count by (cluster) (${seriesSelector('up', { cluster: name })})
 
-${[...healthAlertRules(cluster), ...(backup === null ? [] : backupAlertRules(name, backup, shared_data === null))].map(ruleText).join('\n')}`;
-};
+${rules.map(ruleText).join('\n')}`;
+}
 
-const ruleText = ({ name, severity, expr, for: held, summary, advice, comment }: AdvisedAlertRule): string =>
+const ruleText = ({ name, severity, expr, for: duration, summary, advice, comment }: AdvisedAlertRule): string =>
   `${comment === undefined ? '' : `${comment.replace(/^/gm, '      # ')}\n`}      - alert: ${name}
         expr: |-
 ${expr.replace(/^/gm, '          ')}
-        for: ${held}
+        for: ${duration}
         labels: { severity: ${severity} }
         annotations:
           summary: ${JSON.stringify(summary)}
@@ -88,43 +91,43 @@ export function healthAlertRules({
 }: AlertedCluster): AdvisedAlertRule[] {
   const confs = {
     fe: hosts.flatMap(({ fe }) => (fe === null ? [] : [fe.conf])),
-    be: hosts.flatMap(({ be }) => be.map(one => one.conf)),
+    be: hosts.flatMap(({ be }) => be.map(({ conf }) => conf)),
   };
+
   return HEALTH_CHECKS.flatMap(check => {
-    if (check.alert === undefined || accept_warnings.includes(check.name) || !holdsFor(check.modes, { shared_data }))
-      return [];
-    const own = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
+    const isAccepted = accept_warnings.includes(check.name);
+    if (check.alert === undefined || isAccepted || !holdsFor(check.modes, { shared_data })) return [];
+
+    const subjectConfs = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
     const rule = check.alert({
       metricSelector: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
       acceptedWarnings: accept_warnings,
-      lowestSettingValue: name => {
-        const all = LEADER_SETTING_NAMES.has(name) ? confs.fe : own;
-        return Math.min(
-          ...new Set((all.length === 0 ? [NO_CONF] : all).map(conf => healthSettingValue(name, conf[name]))),
-        );
-      },
+      lowestSettingValue: name => lowestValueIn(LEADER_SETTING_NAMES.has(name) ? confs.fe : subjectConfs, name),
     });
     return [{ ...rule, advice: withNpmCommands(check.advice.hint) }];
   });
 }
 
-const NO_CONF: Readonly<Record<string, string>> = {};
+/** Returns the lowest value of a setting among the nodes with these confs; without nodes, its default. */
+function lowestValueIn(confs: readonly Readonly<Record<string, string>>[], name: string): number {
+  if (confs.length === 0) return healthSettingValue(name, undefined);
+  return Math.min(...new Set(confs.map(conf => healthSettingValue(name, conf[name]))));
+}
 
 type AlertedCluster = Pick<Cluster, 'name' | 'hosts' | 'accept_warnings' | 'shared_data'>;
 
-/**
- * Returns the alert rules about backups. One of them fires if no backup is reported at all.
- * @param areProven whether backups get test restores; false for snapshots of a whole cluster, which StarRocks cannot
- *   restore next to the running one
- */
-function backupAlertRules(
-  cluster: string,
-  { every, prove }: Pick<BackupSettings, 'every' | 'prove'>,
-  areProven: boolean,
-): readonly AdvisedAlertRule[] {
+/** Returns the alert rules about backups, including a rule that fires if no backup is reported at all. */
+function backupAlertRules({ name: cluster, backup, shared_data }: Cluster): readonly AdvisedAlertRule[] {
+  if (backup === null) return [];
+
+  const { every, prove } = backup;
+  // With `shared_data`, a backup is a snapshot of the whole cluster, which StarRocks cannot restore next to the running
+  // one.
+  const hasTestRestores = shared_data === null;
   const last = seriesSelector(BACKUP_TIME_METRICS.last, { cluster });
   const proven = seriesSelector(BACKUP_TIME_METRICS.proven, { cluster });
   const flawed = seriesSelector(BACKUP_TIME_METRICS.flawed, { cluster });
+
   const unproven: AdvisedAlertRule = {
     name: 'StarRocksBackupUnproven',
     severity: 'warning',
@@ -133,6 +136,7 @@ function backupAlertRules(
     summary: `No backup of {{ $labels.cluster }} has proven within ${prove} that it can be restored.`,
     advice: `Run \`${npmCommand('backup --prove')}\`: it brings a part of the last backup back, and compares it.`,
   };
+
   return [
     {
       name: 'StarRocksBackupLate',
@@ -150,7 +154,7 @@ function backupAlertRules(
       summary: 'The newest backup of {{ $labels.cluster }} lacks tables, is damaged, or has another gap.',
       advice: `Run \`${npmCommand('backup --list')}\`: it says what is wrong. Fix that, and run \`${npmCommand('backup')}\`.`,
     },
-    ...(areProven ? [unproven] : []),
+    ...(hasTestRestores ? [unproven] : []),
     {
       name: 'StarRocksBackupUnreported',
       severity: 'warning',

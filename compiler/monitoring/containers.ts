@@ -20,12 +20,16 @@ import { auxiliaryServiceName, monitoringKinds } from './service-kinds.ts';
 /** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
 export function monitoringServices({ address, monitoring }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
   if (monitoring === null) return [];
-  const own = {
-    prometheus: prometheus(address, monitoring),
-    alertmanager: alertmanager(address, monitoring),
-    grafana: grafana(address, monitoring),
+
+  const settingsByKind = {
+    prometheus: prometheusSettings(address, monitoring),
+    alertmanager: alertmanagerSettings(address, monitoring),
+    grafana: grafanaSettings(address, monitoring),
   };
-  return monitoringKinds.map(kind => [auxiliaryServiceName(kind), { ...commonSettings(kind), ...own[kind] }]);
+  return monitoringKinds.map(kind => [
+    auxiliaryServiceName(kind),
+    { ...commonSettings(kind), ...settingsByKind[kind] },
+  ]);
 }
 
 const commonSettings = (kind: MonitoringKind): ComposeService => ({
@@ -37,36 +41,36 @@ const commonSettings = (kind: MonitoringKind): ComposeService => ({
   ...loggingAndLabels(auxiliaryServiceName(kind), kind.toUpperCase()),
 });
 
-const dataOf = (kind: MonitoringKind): string => `./data/${kind}:${AUXILIARY_SERVICE_DATA_FOLDERS[kind]}`;
+const dataVolume = (kind: MonitoringKind): string => `./data/${kind}:${AUXILIARY_SERVICE_DATA_FOLDERS[kind]}`;
 
-const prometheus = (address: string, { ports, retention }: MonitoringSettings): ComposeService => ({
+const prometheusSettings = (address: string, { ports, retention }: MonitoringSettings): ComposeService => ({
   command: [
     '--config.file=/etc/prometheus/prometheus.yml',
     // Let Prometheus reload changed files by itself, so that new rules and targets need no restart.
     '--config.auto-reload',
     `--storage.tsdb.path=${AUXILIARY_SERVICE_DATA_FOLDERS.prometheus}`,
     `--storage.tsdb.retention.time=${retention}`,
-    ...listen(address, ports.prometheus),
+    ...listenFlags(address, ports.prometheus),
   ],
-  volumes: ['./conf/prometheus:/etc/prometheus:ro', dataOf('prometheus')],
+  volumes: ['./conf/prometheus:/etc/prometheus:ro', dataVolume('prometheus')],
 });
 
-const alertmanager = (address: string, monitoring: MonitoringSettings): ComposeService => ({
+const alertmanagerSettings = (address: string, monitoring: MonitoringSettings): ComposeService => ({
   command: [
-    `--config.file=${CONFIG}`,
+    `--config.file=${ALERTMANAGER_CONFIG}`,
     `--storage.path=${AUXILIARY_SERVICE_DATA_FOLDERS.alertmanager}`,
     // Turn off clustering: there is only one Alertmanager.
     '--cluster.listen-address=',
-    ...listen(address, monitoring.ports.alertmanager),
+    ...listenFlags(address, monitoring.ports.alertmanager),
   ],
-  volumes: [...composeVolumes(alertmanagerFiles(monitoring)), dataOf('alertmanager')],
+  volumes: [...composeVolumes(alertmanagerFiles(monitoring)), dataVolume('alertmanager')],
 });
 
-const CONFIG = '/etc/alertmanager/alertmanager.yml';
+const ALERTMANAGER_CONFIG = '/etc/alertmanager/alertmanager.yml';
 
 /** Tells whether cluster.yaml says who gets the alerts. */
 export const hasAlertmanagerConfig = ({ alertmanager_files }: MonitoringSettings): boolean =>
-  alertmanager_files.some(({ target }) => target === CONFIG);
+  alertmanager_files.some(({ target }) => target === ALERTMANAGER_CONFIG);
 
 const alertmanagerFiles = (monitoring: MonitoringSettings): readonly ContainerFile[] =>
   hasAlertmanagerConfig(monitoring)
@@ -75,7 +79,7 @@ const alertmanagerFiles = (monitoring: MonitoringSettings): readonly ContainerFi
 
 /** A fallback alertmanager.yml that discards all alerts, because Alertmanager does not start without a receiver. */
 const NO_RECEIVER_CONFIG: ContainerFile = {
-  target: CONFIG,
+  target: ALERTMANAGER_CONFIG,
   source: './files/alertmanager/conf/alertmanager.yml',
   text: `# Nobody gets the alerts: cluster.yaml has no alertmanager.yml under \`monitoring.alertmanager_files\`.
 route: { receiver: nobody }
@@ -87,12 +91,12 @@ receivers: [{ name: nobody }]
  * Returns the flags that make Prometheus or Alertmanager listen only on the host's own address, because neither has a
  * login. The external URL is the base of the links in notifications.
  */
-const listen = (address: string, port: number): string[] => [
+const listenFlags = (address: string, port: number): string[] => [
   `--web.listen-address=${hostPort(address, port)}`,
   `--web.external-url=http://${hostPort(address, port)}/`,
 ];
 
-const grafana = (address: string, { ports }: MonitoringSettings): ComposeService => ({
+const grafanaSettings = (address: string, { ports }: MonitoringSettings): ComposeService => ({
   environment: Object.entries({
     GF_SERVER_HTTP_ADDR: address,
     GF_SERVER_DOMAIN: bracketIpv6(address),
@@ -115,7 +119,7 @@ const grafana = (address: string, { ports }: MonitoringSettings): ComposeService
   volumes: [
     `./conf/grafana/datasources:${PROVISIONING}/datasources:ro`,
     `./conf/grafana/dashboards:${PROVISIONING}/dashboards:ro`,
-    dataOf('grafana'),
+    dataVolume('grafana'),
   ],
 });
 
@@ -127,8 +131,8 @@ const PROVISIONING = '/etc/grafana/provisioning';
  */
 export function monitoringMounts(cluster: Cluster, { address, monitoring }: Host): MountedFile[] {
   if (monitoring === null) return [];
-  const { ports } = monitoring;
 
+  const { ports } = monitoring;
   return [
     mountedFile('conf/prometheus/prometheus.yml', prometheusConfig(cluster, hostPort(address, ports.alertmanager))),
     mountedFile('conf/prometheus/targets.yml', prometheusTargets(cluster)),

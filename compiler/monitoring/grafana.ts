@@ -54,12 +54,12 @@ const thresholds = ({ yellow, red }: ColorThresholds): object => ({
 
 /**
  * Shows the newest value in large type on a coloured background.
- * @param of.show `name` shows the legend instead of the value
- * @param of.none the label for a missing value, which Grafana would otherwise show in green
- * @param of.words labels that replace certain values; they are shown without the unit
+ * @param panel.show `name` shows the legend instead of the value
+ * @param panel.noDataLabel the label for a missing value, which Grafana would otherwise show in green
+ * @param panel.labelsByValue labels that replace certain values; they are shown without the unit
  */
 export function statPanel(
-  of: PanelTexts & {
+  panel: PanelTexts & {
     readonly query: PanelQuery;
     readonly thresholds?: ColorThresholds;
     readonly unit?: string;
@@ -77,14 +77,15 @@ export function statPanel(
     show = 'value',
     noDataLabel = UNKNOWN,
     labelsByValue = {},
-  } = of;
+  } = panel;
   const mappings = [
     { type: 'special', options: { match: 'null+nan', result: noDataLabel } },
     { type: 'value', options: labelsByValue },
   ];
+
   return {
     type: 'stat',
-    modes: of.modes,
+    modes: panel.modes,
     title,
     description,
     queries: [query],
@@ -124,10 +125,10 @@ const LEGENDS = {
 
 /**
  * Returns a panel that draws lines over time, with an axis that starts at 0.
- * @param of.colors fixed colours by legend text; Grafana chooses the colours of all other lines
+ * @param panel.colorsBySeries fixed colours by legend text; Grafana chooses the colours of all other lines
  */
 export const timeSeriesPanel = (
-  of: PanelTexts & {
+  panel: PanelTexts & {
     readonly queries: readonly PanelQuery[];
     readonly unit: string;
     readonly max?: number;
@@ -136,22 +137,22 @@ export const timeSeriesPanel = (
   },
 ): Panel => ({
   type: 'timeseries',
-  modes: of.modes,
-  title: of.title,
-  description: of.description,
-  queries: of.queries,
+  modes: panel.modes,
+  title: panel.title,
+  description: panel.description,
+  queries: panel.queries,
   instant: false,
-  options: { legend: LEGENDS[of.legend ?? 'list'], tooltip },
+  options: { legend: LEGENDS[panel.legend ?? 'list'], tooltip },
   fieldConfig: {
     defaults: {
-      unit: of.unit,
+      unit: panel.unit,
       // A value without a unit is a count, so show no decimals.
-      ...(of.unit === 'none' ? { decimals: 0 } : {}),
+      ...(panel.unit === 'none' ? { decimals: 0 } : {}),
       min: 0,
-      ...(of.max === undefined ? {} : { max: of.max }),
+      ...(panel.max === undefined ? {} : { max: panel.max }),
       custom: { lineWidth: 1, showPoints: 'never' },
     },
-    overrides: Object.entries(of.colorsBySeries ?? {}).map(([name, fixedColor]) =>
+    overrides: Object.entries(panel.colorsBySeries ?? {}).map(([name, fixedColor]) =>
       override(name, { color: { mode: 'fixed', fixedColor } }),
     ),
   },
@@ -176,11 +177,11 @@ interface Column {
 
 /**
  * Returns a table panel with one row per series, and the series' labels as columns.
- * @param of.columns the columns to show, by label name
- * @param of.sortedBy the title of the column to sort by
+ * @param panel.columns the columns to show, by label name
+ * @param panel.sortedBy the title of the column to sort by
  */
 export const labelTablePanel = (
-  of: PanelTexts & {
+  panel: PanelTexts & {
     readonly query: PanelQuery;
     readonly columns: Readonly<Record<string, Column>>;
     readonly sortedBy: string;
@@ -188,20 +189,20 @@ export const labelTablePanel = (
   },
 ): Panel => ({
   type: 'table',
-  modes: of.modes,
-  title: of.title,
-  description: of.description,
-  queries: [of.query],
+  modes: panel.modes,
+  title: panel.title,
+  description: panel.description,
+  queries: [panel.query],
   instant: true,
-  options: { frameIndex: 0, showHeader: true, sortBy: [{ displayName: of.sortedBy, desc: false }] },
-  fieldConfig: { defaults: { noValue: of.noDataText }, overrides: Object.values(of.columns).map(columnOverride) },
+  options: { frameIndex: 0, showHeader: true, sortBy: [{ displayName: panel.sortedBy, desc: false }] },
+  fieldConfig: { defaults: { noValue: panel.noDataText }, overrides: Object.values(panel.columns).map(columnOverride) },
   transformations: [
-    { id: 'filterFieldsByName', options: { include: { names: Object.keys(of.columns) } } },
+    { id: 'filterFieldsByName', options: { include: { names: Object.keys(panel.columns) } } },
     {
       id: 'organize',
       options: {
-        indexByName: Object.fromEntries(Object.keys(of.columns).map((name, index) => [name, index])),
-        renameByName: Object.fromEntries(Object.entries(of.columns).map(([name, { title }]) => [name, title])),
+        indexByName: Object.fromEntries(Object.keys(panel.columns).map((name, index) => [name, index])),
+        renameByName: Object.fromEntries(Object.entries(panel.columns).map(([name, { title }]) => [name, title])),
       },
     },
   ],
@@ -220,14 +221,14 @@ function columnOverride({ title, widthPixels, colorsByValue = {} }: Column): obj
 
 /**
  * Returns a timeline panel with a bar for each series: green while its value is 1, red while it is 0.
- * @param of.query must return a series, or Grafana shows "Data does not have a time field" whatever `noValue` says
+ * @param panel.query must return a series, or Grafana shows "Data does not have a time field" whatever `noValue` says
  */
-export const upDownTimelinePanel = (of: PanelTexts & { readonly query: PanelQuery }): Panel => ({
+export const upDownTimelinePanel = (panel: PanelTexts & { readonly query: PanelQuery }): Panel => ({
   type: 'state-timeline',
-  modes: of.modes,
-  title: of.title,
-  description: of.description,
-  queries: [of.query],
+  modes: panel.modes,
+  title: panel.title,
+  description: panel.description,
+  queries: [panel.query],
   instant: false,
   options: { showValue: 'never', rowHeight: 0.8, legend: { ...LEGENDS.list, showLegend: false }, tooltip },
   fieldConfig: {
@@ -257,7 +258,6 @@ interface Dashboard {
   /** Identifies the dashboard in its URL: at most 40 letters, digits and hyphens. */
   readonly uid: string;
   readonly title: string;
-
   readonly rows: readonly DashboardRow[];
   /** A drop-down at the top of the dashboard that filters by the values of a label. */
   readonly dropDown?: { readonly name: string; readonly label: string; readonly valuesQuery: string };
@@ -271,7 +271,9 @@ const COLUMNS = 24;
 
 /** Returns a dashboard as JSON that Grafana imports or provisions. It takes its data from any Prometheus there. */
 export function renderDashboard({ cluster, uid, title, rows, dropDown, link }: Dashboard): string {
-  const value = {
+  const shownRows = rows.map(row => ({ ...row, panels: row.panels.filter(({ modes }) => holdsFor(modes, cluster)) }));
+
+  const dashboard = {
     uid,
     title,
     description: GENERATED_NOTICE,
@@ -284,11 +286,9 @@ export function renderDashboard({ cluster, uid, title, rows, dropDown, link }: D
     links: [linkTo(link)],
     annotations: { list: [] },
     templating: { list: [SOURCE_CHOICE, ...(dropDown === undefined ? [] : [labelChoice(dropDown)])] },
-    panels: layOutPanels(
-      rows.map(row => ({ ...row, panels: row.panels.filter(({ modes }) => holdsFor(modes, cluster)) })),
-    ),
+    panels: layOutPanels(shownRows),
   };
-  return `${JSON.stringify(value, null, 2)}\n`;
+  return `${JSON.stringify(dashboard, null, 2)}\n`;
 }
 
 const SOURCE_CHOICE = { type: 'datasource', name: 'source', label: 'Prometheus', query: 'prometheus' };
@@ -324,12 +324,14 @@ const linkTo = ({ title, uid }: Dashboard['link']): object => ({
 function layOutPanels(rows: readonly DashboardRow[]): object[] {
   const panels: object[] = [];
   let y = 0;
+
   for (const { heightGridUnits, panels: inRow } of rows) {
-    const w = Math.floor(COLUMNS / inRow.length);
+    const width = Math.floor(COLUMNS / inRow.length);
     for (const [index, panel] of inRow.entries())
-      panels.push(panelJson(panel, panels.length + 1, { x: index * w, y, w, h: heightGridUnits }));
+      panels.push(panelJson(panel, panels.length + 1, { x: index * width, y, w: width, h: heightGridUnits }));
     y += heightGridUnits;
   }
+
   return panels;
 }
 

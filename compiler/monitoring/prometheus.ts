@@ -10,12 +10,14 @@ const quoted = (text: string): string => JSON.stringify(text).replaceAll('$', '\
  * Renders a metric with its labels, for example `up{cluster="analytics", host="10.0.0.1"}`.
  * @param matchers further conditions in PromQL, for example `host=~"10.*"`
  */
-export const seriesSelector = (
+export function seriesSelector(
   metric: string,
   labels: Readonly<Record<string, string>>,
   matchers: readonly string[] = [],
-): string =>
-  `${metric}{${[...Object.entries(labels).map(([name, value]) => `${name}=${quoted(value)}`), ...matchers].join(', ')}}`;
+): string {
+  const labelMatchers = Object.entries(labels).map(([name, value]) => `${name}=${quoted(value)}`);
+  return `${metric}{${[...labelMatchers, ...matchers].join(', ')}}`;
+}
 
 const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
 # For a Prometheus that runs already, copy the job and the rule file into its configuration, with absolute paths.
@@ -52,35 +54,33 @@ const HEADER = `# ${GENERATED_NOTICE}
 
 /** Returns monitoring/targets.yml. A target has two lines, so that a new machine is a small difference in git. */
 export const prometheusTargets = (cluster: Cluster): string =>
-  `${HEADER}${cluster.hosts.flatMap(targetsOf(cluster)).join('')}`;
+  `${HEADER}${cluster.hosts.flatMap(host => targetsOf(cluster, host)).join('')}`;
 
-const targetsOf =
-  ({ name, fe_ports }: Cluster) =>
-  (host: Host): string[] => {
-    const common = { cluster: name, host: host.address };
-    // The alerts leave out nodes with the label `maintenance`.
-    const more = {
-      ...(host.labels.location !== null && { location: host.labels.location }),
-      ...(host.maintenance ? { maintenance: 'true' } : {}),
-    };
-    const fe =
-      host.fe === null
-        ? []
-        : [target(host, fe_ports.http_port, { ...common, service: 'starrocks-fe', role: host.fe.role, ...more })];
-    const bes = host.be.map(({ index, ports }) =>
-      target(host, ports.be_http_port, {
-        ...common,
-        service: beServiceName(index),
-        role: 'be',
-        // The label by which the leader's metrics identify this BE.
-        backend: hostPort(host.address, ports.heartbeat_service_port),
-        ...more,
-      }),
-    );
-    return [...fe, ...bes];
+function targetsOf({ name, fe_ports }: Cluster, host: Host): string[] {
+  const commonLabels = { cluster: name, host: host.address };
+  // The alerts leave out nodes with the label `maintenance`.
+  const optionalLabels = {
+    ...(host.labels.location !== null && { location: host.labels.location }),
+    ...(host.maintenance && { maintenance: 'true' }),
   };
 
-function target({ address }: Host, port: number, labels: Readonly<Record<string, string>>): string {
+  const beTargets = host.be.map(({ index, ports }) =>
+    renderTarget(host, ports.be_http_port, {
+      ...commonLabels,
+      service: beServiceName(index),
+      role: 'be',
+      // The label by which the leader's metrics identify this BE.
+      backend: hostPort(host.address, ports.heartbeat_service_port),
+      ...optionalLabels,
+    }),
+  );
+  if (host.fe === null) return beTargets;
+
+  const feLabels = { ...commonLabels, service: 'starrocks-fe', role: host.fe.role, ...optionalLabels };
+  return [renderTarget(host, fe_ports.http_port, feLabels), ...beTargets];
+}
+
+function renderTarget({ address }: Host, port: number, labels: Readonly<Record<string, string>>): string {
   const listed = Object.entries(labels).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
   return `- targets: [${JSON.stringify(hostPort(address, port))}]\n  labels: { ${listed.join(', ')} }\n`;
 }

@@ -3,7 +3,7 @@ import type { Host } from '../model/cluster.ts';
 
 export const monitoringKinds = ['prometheus', 'alertmanager', 'grafana'] as const satisfies MonitoringKind[];
 
-export const isMonitoringTool = (kind: AuxiliaryServiceKind): boolean => monitoringKinds.some(one => one === kind);
+export const isMonitoringTool = (kind: AuxiliaryServiceKind): boolean => monitoringKinds.some(tool => tool === kind);
 
 export const auxiliaryServiceKinds = [
   ...monitoringKinds,
