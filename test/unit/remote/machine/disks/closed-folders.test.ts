@@ -124,6 +124,13 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       expect(statSync(at('logs')).mode & 0o777).toBe(0o770);
     });
 
+    it('leaves an empty folder with the sticky bit open, because other accounts write there too', async () => {
+      create('spill/');
+      chmodSync(at('spill'), 0o1777);
+      await deploy();
+      expect(openOnes(...NODE_FOLDERS)).toEqual(['spill']);
+    });
+
     it('closes no folder of an existing cluster, even if its containers are gone', async () => {
       createOlderCluster();
       await deploy();
@@ -201,8 +208,24 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       expect(openOnes('deploy', 'reused', ...NODE_FOLDERS)).toEqual(['deploy', 'reused', 'logs']);
       const [own, shared] = await examine();
       expect(own?.level).toBe('ok');
-      expect(shared).toMatchObject({ level: 'warn', command: `sudo chmod o= ${at('logs')}` });
+      expect(shared).toMatchObject({ level: 'warn', command: `sudo chmod o= ${at('deploy')} ${at('logs')}` });
       expect(shared?.changes).toBeUndefined();
+    });
+
+    it("closes our folders in a deploy_dir with somebody else's files, and warns of that deploy_dir", async () => {
+      const [meta, copy] = ['deploy/data/fe/meta', 'deploy/data/fe/meta.copy-20270101T000000Z-4.1.8'];
+      host = {
+        ...host,
+        fe: host.fe && { ...host.fe, folders: [folder('meta', meta), folder('log', 'deploy/log/fe')] },
+      };
+      createOlderCluster();
+      create('deploy/notes.txt', `${meta}/bdb/0.jdb`, `${copy}/image/VERSION`, 'deploy/log/fe/fe.audit.log');
+
+      await fix();
+
+      expect(openOnes('deploy', meta, copy, 'deploy/log/fe', ...STATE_FOLDERS)).toEqual(['deploy']);
+      const [own, shared] = await examine();
+      expect([own?.level, shared?.level, shared?.command]).toEqual(['ok', 'warn', `sudo chmod o= ${at('deploy')}`]);
     });
 
     it('closes a folder that a deploy has made, whatever it holds now', async () => {

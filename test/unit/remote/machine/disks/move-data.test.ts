@@ -151,6 +151,18 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     expect(readFileSync(join(one.from, 'data/7/10042/0.dat'), 'utf8')).toBe('ROWS');
   });
 
+  it('is closed to other accounts in the new folder from the first copy on, although the old folder is open', async () => {
+    const one = moving(shell);
+    chmodSync(one.from, 0o755);
+    const session = await one.session();
+
+    for (const operation of [stage, one.copy, one.move, activate]) {
+      await session.run(operation);
+      if (operation !== stage) expect(statSync(one.to).mode & 0o777, operation.kind).toBe(0o750);
+    }
+    expect(statSync(one.from).mode & 0o777).toBe(0o755);
+  });
+
   it('is used from the new folder after the BE restarts, and the old folder is then renamed and kept', async () => {
     const one = moving(shell);
     const session = await one.session();

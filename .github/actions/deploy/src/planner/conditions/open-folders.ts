@@ -63,12 +63,15 @@ function holdsOnly({ names }: OpenFolder, patterns: string): boolean {
 
 /**
  * Says whose folder this is. `ours`: we have made it, or it holds nothing but the files of this cluster; machines have
- * no record of folders from 0.8.0 and earlier. `shared`: a node uses it among other files. null: no node uses it.
+ * no record of folders from 0.8.0 and earlier. `shared`: the cluster uses it among other files. null: the cluster
+ * does not use it.
  */
 function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): 'ours' | 'shared' | null {
   const { path, isRecorded, names } = folder;
-  if (path === host.deploy_dir)
-    return machine.last_deploy !== null && holdsOnly(folder, DEPLOY_DIR_NAMES) ? 'ours' : null;
+  if (path === host.deploy_dir) {
+    if (machine.last_deploy === null) return null;
+    return holdsOnly(folder, DEPLOY_DIR_NAMES) ? 'ours' : 'shared';
+  }
   if (newFoldersOf(host, machine).some(({ host: newPath }) => newPath === path)) return null;
 
   const declared = privateFoldersOf(host);
@@ -133,7 +136,7 @@ export const OWN_FOLDERS_ARE_CLOSED: MachineCondition = conditionFromShellProbes
 
 const SHARED_FOLDERS_ARE_CLOSED = conditionFromShellProbes({
   name: 'shared folders are closed to other accounts',
-  appliesTo: 'nodes',
+  appliesTo: 'all',
   checkedBefore: null,
   refusalCode: null,
   factCommands,
@@ -142,12 +145,12 @@ const SHARED_FOLDERS_ARE_CLOSED = conditionFromShellProbes({
     if (paths === null) return null;
     return (
       paths.length > 0 &&
-      `Every account of ${examined.host.address} can read ${joinWithAnd(paths)}, where a node writes among other files.`
+      `Every account of ${examined.host.address} can read ${joinWithAnd(paths)}, where the cluster writes among other files.`
     );
   },
-  whyItMatters: 'The files of a node may hold passwords, keys and rows.',
+  whyItMatters: 'The files of a node may hold passwords, keys and rows, and `deploy_dir` shows the settings.',
   fix: examined => ({
-    todo: 'Give the node a folder of its own in cluster.yaml. Or close the folder, if no other account needs it',
+    todo: 'Give the cluster a folder of its own in cluster.yaml. Or close the folder, if no other account needs it',
     command: shellLine(['sudo', ...closeWords(openFoldersOf(examined, 'shared') ?? [])]),
   }),
 });
