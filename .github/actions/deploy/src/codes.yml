@@ -430,8 +430,8 @@ runs:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
       do: "Run `starrocks-ha diagnose`. If [tablets lag](be-restarts.md), pause the loads into their tables."
     E_NO_CONTAINER:
-      means: "`start` found no container for a node that is down. `docker system prune` removes stopped containers."
-      do: "Deploy. That creates the container, and keeps the node's data."
+      means: "A node is down and has no container, and this run cannot create one. `docker system prune` removes stopped containers."
+      do: "Deploy. That creates the container, and keeps the node's data. If an upgrade [waits for its window](windows.md#which-changes-wait), follow the hint."
     E_NO_EFFECT:
       means: "The run repeated a step several times without a lasting effect."
       do: "Read the logs, and check whether somebody else is changing the cluster."

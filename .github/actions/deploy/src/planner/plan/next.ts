@@ -89,6 +89,7 @@ import {
 import { refusalsOfRun } from '../rules/refusals.ts';
 import { endImageGuardRule, guardImagesRule } from '../rules/releases/image-guard.ts';
 import { withCheckedImages } from '../rules/releases/image-refusals.ts';
+import { postponeNewContainersRule, recreateLostContainersRule } from '../rules/releases/lost-containers.ts';
 import { stopReadingNewerJournalRule } from '../rules/releases/newer-journal.ts';
 import { saveNewestReleaseRule } from '../rules/releases/newest-release.ts';
 import { patchStuckFollowersRule } from '../rules/releases/patch-without-leader.ts';
@@ -244,6 +245,7 @@ const UPDATE_THE_LEADER: readonly Rule[] = [
 const START_AND_ADD_NODES: readonly Rule[] = [
   moveAsideUnusableMetadataRule,
   moveAsideDroppedFeMetadataRule,
+  recreateLostContainersRule,
   startFrontendsThatAreDownRule,
   registerFrontendsRule,
   awaitFrontendsRule,
@@ -290,6 +292,7 @@ const ROLL_OUT: readonly Rule[] = [
   copyBackendDataRule,
   rollingRestartRule,
   postponeUntilWindowRule,
+  postponeNewContainersRule,
   replaceFilesWithoutRestartRule,
   saveFrontendPeerListsRule,
   claimFoldersRule,

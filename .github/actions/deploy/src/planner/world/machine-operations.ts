@@ -377,6 +377,16 @@ export const machineOperations = {
     machineAfter: (machine, { service }) => withOlderCopies(withNewStartScript(restarted(machine, service), service)),
     statesIfCutOff: (machine, { service }) => [withStoppedContainer(machine, service)],
   }),
+  /** Create the missing container from the files that are in place, which have this definition. It does not start. */
+  recreate: kind<OnService & { readonly image: string; readonly digest: string }>({
+    nameInErrors: 'creating the container',
+    machineAfter: (machine, { host, service, image, digest }, desired) => {
+      const { folders = [] } = nodeServicesOf(declaredHostAt(desired, host)).find(({ name }) => name === service) ?? {};
+      const mount_sources_by_target = Object.fromEntries(folders.map(folder => [folder.container, folder.host]));
+      const unstarted = { state: 'created', health: 'none', started_at: '0001-01-01T00:00:00Z' } as const;
+      return withNewContainer(machine, { service, digest, image, mount_sources_by_target, ...unstarted });
+    },
+  }),
   /** Remove the stopped container. Its folders stay. The host refuses while the container runs. */
   removeContainer: kind<OnContainer>({
     nameInErrors: 'removing the container',

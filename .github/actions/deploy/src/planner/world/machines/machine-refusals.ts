@@ -38,6 +38,8 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
   switch (operation.kind) {
     case 'activate':
       return whyNotActivated(machine, operation, desired);
+    case 'recreate':
+      return machine.image_ids_by_reference[operation.image] ? null : 'its image was not pulled';
     case 'refresh':
       return missingUpload(machine, operation, desired);
     case 'adopt':

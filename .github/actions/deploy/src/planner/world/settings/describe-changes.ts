@@ -123,10 +123,10 @@ export function describeContainerDefinitionChanges(
   return Object.fromEntries(changes);
 }
 
-const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
+export const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
 
 /** Returns the `services` mapping of a Compose file; {} if the file is damaged and cannot be parsed. */
-function servicesIn(compose: string): Keys {
+export function servicesIn(compose: string): Keys {
   try {
     const document = parseDocument(compose);
     return document.errors.length > 0 ? {} : keysOf(keysOf(document.toJS())['services']);

@@ -21,6 +21,7 @@ import leaveDataScript from '../disks/leave-data.sh';
 import moveDataScript from '../disks/move-data.sh';
 import rebootScript from '../machines/reboot.sh';
 import adoptScript from '../nodes/adopt.sh';
+import recreateScript from '../nodes/recreate.sh';
 import askReleaseScript from '../releases/ask-release.sh';
 import { imageGuardLines, newestReleaseLines } from '../releases/release-records.ts';
 import liveScript from '../settings/live.sh';
@@ -180,6 +181,11 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   ],
   restart: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
   stop: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
+  recreate: ({ service }, host) => [
+    service,
+    nodeServicesOf(host).find(({ name }) => name === service)?.memory_nodes ?? '',
+    ...pathsOf(host, service),
+  ],
   removeContainer: ({ service, expected_digest }) => [service, expected_digest],
   retire: ({ service, folders }, host, deployed) => [
     deployMarkerText(deployed),
@@ -227,6 +233,7 @@ export const ON_DEMAND_SCRIPTS = [
   moveDataScript,
   notesScript,
   rebootScript,
+  recreateScript,
 ];
 
 /**

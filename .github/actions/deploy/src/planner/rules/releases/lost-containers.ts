@@ -1,0 +1,91 @@
+import { anyOf, DEPLOY, way } from '#compiler/health/way-out.ts';
+import { releaseClaimedByTag } from '#compiler/releases/image-names.ts';
+import {
+  type BeNode,
+  type ClusterView,
+  type FeNode,
+  frontendRoleDiffers,
+  isComputeNode,
+  isFrontend,
+  isSelectedAndReachable,
+} from '../../world/cluster-view.ts';
+import { earlierDefinitionOf, type InstalledDefinition } from '../../world/machines/installed-definition.ts';
+import { isDown } from '../../world/nodes/node-state.ts';
+import { startProblem } from '../../world/refusal.ts';
+import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
+import { asFailingPostponedChange, type PostponedChange, type Step } from '../../world/step.ts';
+import { IGNORE_WINDOW, mustReleaseChangeWait } from '../restarts/restart-window.ts';
+import { postponeChanges, type Rule, runStepsDecisionOrNull } from '../rule.ts';
+import { nodeStep, pullImageOperation } from '../step-builders.ts';
+import { pendingVersionChange } from './release-turns.ts';
+
+/*
+ * A container of the declared definition has the declared release, so it would begin a release change that waits for the
+ * restart window. But the machine of a member still has the files from which its lost container was made.
+ */
+
+type Node = FeNode | BeNode;
+
+/** Returns the release that all nodes run until the window opens; null unless a release change waits for that. */
+const releaseUntilWindow = (view: ClusterView): string | null =>
+  mustReleaseChangeWait(view) ? (pendingVersionChange(view)?.fromRelease ?? null) : null;
+
+const nodesWithoutContainer = (view: ClusterView): Node[] =>
+  [...view.frontends, ...view.backends].filter(
+    node => isSelectedAndReachable(node) && node.container === null && isDown(node),
+  );
+
+/** Creates and starts the lost containers of members as they were, while a release change waits for the window. */
+export const recreateLostContainersRule: Rule = view => {
+  const release = releaseUntilWindow(view);
+  if (release === null) return null;
+
+  const steps = nodesWithoutContainer(view).flatMap(node => {
+    const definition = canStartAsBefore(view, node) ? earlierDefinitionOf(node) : null;
+    const hasRunningRelease = definition !== null && releaseClaimedByTag(definition.image) === release;
+    return hasRunningRelease ? recreateStep(node, definition, release) : [];
+  });
+  return runStepsDecisionOrNull('create lost containers again', steps);
+};
+
+/** Whether the node is a member that lacks nothing but its container. */
+function canStartAsBefore(view: ClusterView, node: Node): boolean {
+  if (node.row === null) return false;
+  if (!isFrontend(node)) return isComputeNode(node) || node.state.data === 'current';
+
+  return node.state.data === 'current' && !frontendRoleDiffers(node) && findStrandedFrontend(view, node) === null;
+}
+
+/** The step has the action of the same repair in an open window, so that one approval covers both. */
+function recreateStep(node: Node, { image, digest }: InstalledDefinition, release: string): Step {
+  const place = { host: node.host.address, service: node.service.name };
+  return nodeStep(node, isFrontend(node) ? 'start' : 'add', `its container is missing; it keeps release ${release}`, [
+    pullImageOperation(node.host, image),
+    { kind: 'recreate', ...place, image, digest },
+    { kind: 'restart', ...place, expected_digest: digest },
+  ]);
+}
+
+/**
+ * Names the repairs that are impossible without the declared release. A new node is such a repair too, because a release
+ * change allows one only in the place of a dead member.
+ */
+export const postponeNewContainersRule: Rule = view => {
+  const release = releaseUntilWindow(view);
+  if (release === null) return null;
+
+  const failures = nodesWithoutContainer(view).map(node => impossibleRepair(view, node, release));
+  return failures.length === 0 ? null : postponeChanges(failures);
+};
+
+function impossibleRepair({ desired }: ClusterView, node: Node, release: string): PostponedChange {
+  const message = `${node.service.name} on ${node.host.address} stays down: it has no container, and a new one would begin the change to ${desired.version} outside the restart window.`;
+  const advice = anyOf(
+    way`To repair it now, ${setRelease(release)}, and ${DEPLOY}.`,
+    way`To change the release now, run ${IGNORE_WINDOW}.`,
+  );
+  const detail = [
+    `A repair with ${release} needs the node's data, and its earlier Compose file with an image tag of ${release}.`,
+  ];
+  return asFailingPostponedChange({ ...startProblem(node, 'E_NO_CONTAINER', message, advice), detail });
+}
