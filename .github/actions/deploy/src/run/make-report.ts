@@ -274,7 +274,8 @@ function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
     if (hasChanged) return 'failed';
 
     const isRefusedByPlan = plan !== null && plan.problems.length + skippedFailures.length > 0;
-    const isStoppedBeforeSteps = !verb.isPreview && hasStepsForThisRun && !hasErrorFinding;
+    const lacksApproval = problems.some(({ code }) => code === 'E_NOT_APPROVED');
+    const isStoppedBeforeSteps = !verb.isPreview && (hasStepsForThisRun || lacksApproval) && !hasErrorFinding;
     return verb.kind !== 'observe' && (isRefusedByPlan || isStoppedBeforeSteps) ? 'refused' : 'failed';
   }
 

@@ -8,7 +8,11 @@ import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { withLimitedAdvice } from '../planner/rules/least-repair.ts';
 import { mayHaltLoads } from '../planner/rules/loads/loads.ts';
-import { type Deviation, demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
+import {
+  type Deviation,
+  demoteExpectedDeviationsToWarnings,
+  withoutDeviationsThatWaitForWindow,
+} from '../planner/verify/deviation.ts';
 import { healthDeviations } from '../planner/verify/health-deviations.ts';
 import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
 import { loadReporterOf, reportHaltedLoads, reportOpenLoads } from '../planner/verify/loads.ts';
@@ -63,7 +67,7 @@ import {
   withAdviceForGoneMachine,
 } from './unreached-problems.ts';
 import { withWindowDecided } from './window-clock.ts';
-import { settleRestartWindow, withApprovalForWindow } from './window-steps.ts';
+import { checkWaitingStepsAreApproved, settleRestartWindow, withApprovalForWindow } from './window-steps.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (
@@ -336,6 +340,9 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   const wrongSecrets = checkSecretsAreOneSet(secrets, options.mode) ?? checkSecretsAreApproved(options, secrets);
   if (wrongSecrets !== null) return [wrongSecrets];
 
+  const unapprovedWait = await checkWaitingStepsAreApproved({ options, machines, state });
+  if (unapprovedWait !== null) return [unapprovedWait];
+
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
   const recorder = await OpenRunRecorder.create(options, machines, { world, plan, report: report() });
   run.recorder = recorder;
@@ -456,7 +463,10 @@ function deviationsOf({ options, state }: Run, undeployed: readonly Step[]): rea
 
   const { cluster } = options.desired;
   const verified = verifyCluster(cluster, worldBefore, world, new Set(touchedNodes));
-  const allDeviations = withLimitedAdvice(readOnlyView(cluster, world), verified);
+  const allDeviations = withLimitedAdvice(
+    readOnlyView(cluster, world),
+    withoutDeviationsThatWaitForWindow(verified, postponed),
+  );
   const deviations = demoteExpectedDeviationsToWarnings(allDeviations, [...postponed, ...undeployed]);
   // If the leader cannot be asked, the run's problems say so already.
   return problems.length === 0 ? deviations : deviations.filter(({ kind }) => kind !== 'unknown');

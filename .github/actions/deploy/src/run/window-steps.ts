@@ -2,7 +2,7 @@
 import { FREEZE } from '#compiler/contract/restart-window.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, DEPLOY, way, worded } from '#compiler/health/way-out.ts';
-import { DeployError } from '../base/error.ts';
+import { DeployError, type Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import {
   localTimeText,
@@ -24,7 +24,7 @@ import { isUnreachedHostProblem } from '../report/verdict.ts';
 import type { WindowWait } from '../report/window-waits.ts';
 import { unapprovedStepsProblem } from './approval.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
-import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
+import { type RunOptions, type RunSecrets, type RunState, updateRunState } from './run-state.ts';
 import { approvableSecrets, checkSecretsAreApproved, compareSecrets } from './secret-changes.ts';
 import { windowOfRun } from './window-clock.ts';
 import { isForThisCheckout, readApprovalRecord, waitingStepsIn, writeWindowRecord } from './window-record.ts';
@@ -47,18 +47,27 @@ interface Rest {
 /** Call this at the end of a run. It does nothing without `restart_window`. @throws DeployError */
 export async function settleRestartWindow(run: Run): Promise<void> {
   const { options, state } = run;
-  if (options.desired.cluster.restart_window === undefined) return;
+  if (options.desired.cluster.restart_window === undefined || options.signal.aborted) return;
 
-  await endOverruledApproval(run);
-  if (options.request.intent !== 'converge') return;
-  if (options.signal.aborted || state.explicitOutcome !== null) return;
+  await endObsoleteApproval(run);
+  if (options.request.intent !== 'converge' || state.explicitOutcome !== null) return;
 
-  const rest = planRest(run);
-  if (rest === null) return endApprovalIfUsed(run);
+  const rest = planRest(run, state.records.length > 0 ? state.world : (state.plan?.worldAfter ?? null));
+  if (rest === null) return;
   if (rest.steps.length === 0) return showRest(run, rest, []);
   if (rest.window === FREEZE) return showRest(run, rest, frozenChanges(rest));
 
   return VERB_DESCRIPTIONS[options.mode].watchesDrift ? showWhetherOnTime(run, rest) : scheduleRest(run, rest);
+}
+
+/** Call this before the first step. Returns the refusal of a deploy that would leave unapproved steps for the window. */
+export async function checkWaitingStepsAreApproved(run: Run): Promise<Problem | null> {
+  const { options, machines, state } = run;
+  if (options.approval === null || !savesApproval(options) || state.plan === null) return null;
+
+  const rest = planRest(run, state.plan.worldAfter);
+  if (rest === null || rest.window === FREEZE) return null;
+  return checkRestIsApproved(options, rest, await compareSecrets(options, machines, rest.world, rest.plan));
 }
 
 /** Lets the approval of a plan cover the steps that it leaves for the window. */
@@ -76,13 +85,14 @@ const isRealDeploy = ({ mode, dryRun }: RunOptions): boolean => mode === 'deploy
 /** A scheduled run deploys everything, so a run for some hosts or one service can approve nothing for it. */
 const coversWholeCluster = ({ request }: RunOptions): boolean => request.hosts === null && request.service === null;
 
+const savesApproval = (options: RunOptions): boolean => isRealDeploy(options) && coversWholeCluster(options);
+
 const hasFailed = ({ problems }: RunState): boolean => !problems.every(isUnreachedHostProblem);
 
-/** Returns null if nothing waits for the window. */
-function planRest({ options, state }: Run): Rest | null {
+/** Returns null if nothing waits for the window. @param world the cluster after the other steps of this run */
+function planRest({ options, state }: Run, world: World | null): Rest | null {
   const window = windowOfRun(options);
-  const world = state.records.length > 0 ? state.world : state.plan?.worldAfter;
-  if (window === undefined || world == null || !state.postponed.some(isWaitForWindow)) return null;
+  if (window === undefined || world === null || !state.postponed.some(isWaitForWindow)) return null;
 
   const plan = planInOpenWindow(options.desired.cluster, world, options.request);
   return { window, world, plan, steps: stepsToApprove(plan) };
@@ -167,18 +177,22 @@ async function scheduleRest(run: Run, rest: Rest): Promise<void> {
   ];
   updateRunState(state, { approvalForWindow: approval, notes });
 
-  if (!isRealDeploy(options) || !coversWholeCluster(options)) return;
-  if (hasFailed(state)) return endApprovalIfUsed(run);
+  if (!savesApproval(options) || hasFailed(state)) return;
 
-  const refusal = checkStepsAreApproved(options, rest) ?? checkSecretsAreApproved(options, secrets);
+  // The cluster may have changed since the check before the first step, and a run without steps has had none.
+  const refusal = checkRestIsApproved(options, rest, secrets);
   if (refusal !== null) throw new DeployError(refusal);
   await saveApproval(run, approval, opening);
 }
 
-function checkStepsAreApproved({ approval, desired }: RunOptions, { steps }: Rest) {
+function checkRestIsApproved(options: RunOptions, { steps }: Rest, secrets: RunSecrets): Problem | null {
+  const { approval, desired } = options;
   if (approval === null) return null;
+
   const unapproved = unapprovedSteps(approval, desired.cluster, steps);
-  return unapproved.length === 0 ? null : unapprovedStepsProblem(unapproved, approval);
+  return unapproved.length > 0
+    ? unapprovedStepsProblem(unapproved, approval)
+    : checkSecretsAreApproved(options, secrets);
 }
 
 /** A scheduled run that was too late to restart anything keeps the old date, so that the drift check sees the miss. */
@@ -190,34 +204,27 @@ async function saveApproval({ options, machines, state }: Run, approval: Approva
 }
 
 /**
- * Ends an approval that a person has overruled, by a `stop`, a freeze, or the deploy of another commit. The scheduled run
- * would start the stopped nodes again, and a timer may have a clone that has not seen the newer commit.
+ * Ends the approval in force once no scheduled run may use it any more. After a `stop`, or when its steps are done, it
+ * would start nodes that a person has stopped. After a freeze or the deploy of another commit, a timer may have a clone
+ * that has not seen that commit. After a deploy that fails halfway, a person must look before anything is tried again.
  */
-async function endOverruledApproval({ options, machines, state }: Run): Promise<void> {
+async function endObsoleteApproval({ options, machines, state }: Run): Promise<void> {
   const hasBegun = state.records.some(({ outcome }) => outcome !== 'not-begun');
   const isStop = options.mode === 'stop' && hasBegun;
-  const isFreeze = options.desired.cluster.restart_window === FREEZE && state.plan !== null && !hasFailed(state);
-  const isDeploy = isRealDeploy(options) && (hasBegun || isFreeze);
-  if (options.signal.aborted || !(isStop || isDeploy)) return;
+  const isDeploy = isRealDeploy(options) && state.plan !== null && state.explicitOutcome === null;
+  const isFreeze = isDeploy && options.desired.cluster.restart_window === FREEZE && !hasFailed(state);
+
+  const isDraining = state.findings.some(({ kind }) => kind === 'draining');
+  const isDone = state.problems.length + state.postponed.length === 0 && !isDraining;
+  const isUsedUp = isDeploy && coversWholeCluster(options) && (isDone || (hasBegun && hasFailed(state)));
+
+  const endsAnyApproval = isStop || isFreeze || isUsedUp;
+  const endsApprovalOfOtherCommit = isDeploy && hasBegun;
+  if (!endsAnyApproval && !endsApprovalOfOtherCommit) return;
 
   const record = await readApprovalRecord(options, machines);
-  if (record === null || (isDeploy && !isFreeze && (await isForThisCheckout(options, record)))) return;
+  if (record === null || (!endsAnyApproval && (await isForThisCheckout(options, record)))) return;
 
   await writeWindowRecord(options, machines, null);
   if (isStop) updateRunState(state, { notes: ['The steps that waited for the restart window now need a new deploy.'] });
-}
-
-/**
- * Ends an approval whose steps are done, or it would start nodes that a person has stopped, night after night. It also
- * ends when a deploy fails halfway, because a person must look before anything is tried again.
- */
-async function endApprovalIfUsed({ options, machines, state }: Run): Promise<void> {
-  if (!isRealDeploy(options) || !coversWholeCluster(options) || state.plan === null) return;
-
-  const hasFailedHalfway = hasFailed(state) && state.records.some(({ outcome }) => outcome !== 'not-begun');
-  const isDraining = state.findings.some(({ kind }) => kind === 'draining');
-  const isDone = state.problems.length + state.postponed.length === 0 && !isDraining;
-  if (!hasFailedHalfway && !isDone) return;
-
-  if ((await readApprovalRecord(options, machines)) !== null) await writeWindowRecord(options, machines, null);
 }
