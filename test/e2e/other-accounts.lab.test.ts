@@ -9,7 +9,7 @@ import { query } from '../faults/ask.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
-import type { LabHost } from '../lab/lab.ts';
+import { type LabHost, users } from '../lab/lab.ts';
 import { isReal, patience, storyRelease } from '../lab/real-images.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { PATIENT_PLANNER } from './backup-commands.ts';
@@ -43,13 +43,16 @@ describeInLab('the other accounts of a machine', () => {
   const sql = (statement: string) =>
     query(cluster.host(0).address, statement, { password: PASSWORD, limitMs: patience(30_000) });
 
-  /** Declares an FE and a BE with folders outside of `deploy_dir`, and a second BE. One of both machines has `run_as`. */
+  /**
+   * Declares an FE and a BE with folders outside of `deploy_dir`, and a second BE. One of both machines has `run_as`, and
+   * its SSH user is not root, so that only sudo lets a run into the closed folders.
+   */
   function declare(indexWithRunAs: number): void {
     cluster.declare({
       password: true,
       host: (_, index) => ({
         ...(index === 0 ? OUTER_FOLDERS : { fe: 'none' }),
-        ...(index === indexWithRunAs && { run_as: '1000' }),
+        ...(index === indexWithRunAs && { run_as: '1000', ssh: { user: users.sudo, sudo: true } }),
       }),
       more: {
         allow_outage: true,

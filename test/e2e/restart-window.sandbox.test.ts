@@ -2,7 +2,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
+import { driftIssue } from '#deploy/report/drift-issue.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { withoutChangesOnTime } from '#deploy/report/window-waits.ts';
 import { encodeApproval } from '#deploy/run/approval.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import { findScheduledWork } from '#deploy/run/scheduled-deploy.ts';
@@ -142,6 +144,19 @@ it('a freeze ends the approval, also for a clone that has not seen the freeze', 
   expect(await scheduledRun()).toContain('no approved step waits');
 });
 
+it('a deploy that would leave an unapproved step for the night is refused before its own steps', async () => {
+  declare('c', { variables: { query_timeout: 502 } });
+  const { approval } = await cluster.run('plan');
+  if (approval === null) throw new Error('the plan has no approval');
+  const steps = approval.steps.filter(({ host }) => host !== cluster.host(2).address);
+
+  const report = await cluster.run('deploy', { encodedApproval: encodeApproval({ ...approval, steps }) });
+
+  expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_NOT_APPROVED']]);
+  expect(report.steps).toContainEqual(expect.objectContaining({ reason: expect.stringContaining('502') }));
+  expect(report.steps.filter(({ outcome }) => outcome !== 'planned')).toEqual([]);
+});
+
 it('a deploy that is held to a plan leaves no other steps for the night', async () => {
   declare('c');
   const { approval } = await cluster.run('plan');
@@ -150,7 +165,7 @@ it('a deploy that is held to a plan leaves no other steps for the night', async 
   const narrowed = await cluster.run('deploy', {
     encodedApproval: encodeApproval({ ...approval, steps: approval.steps.slice(1) }),
   });
-  expect(codesOf(narrowed)).toEqual(['E_NOT_APPROVED']);
+  expect([narrowed.outcome, codesOf(narrowed)]).toEqual(['refused', ['E_NOT_APPROVED']]);
   expect(laterOf(await cluster.run('drift'))).toEqual(waitingOn('E_NOT_APPROVED', 0, 1, 2));
 
   expect(codesOf(await cluster.run('deploy', { encodedApproval: encodeApproval(approval) }))).toEqual([]);
@@ -198,11 +213,43 @@ it('a rollout that fails at night is not tried again, and its repair at noon doe
   expect((await cluster.deploy()).outcome).toBe('changed');
 });
 
-it('an upgrade waits at noon, and is finished at night although the window closes', async () => {
+it('an upgrade waits at noon, and every command says only that', async () => {
   cluster.declare({ version: '3.3.19', defaults: { be_env: { ZONE: 'c' } }, more: { restart_window: WINDOW } });
   const noon = await cluster.deploy();
   expect([noon.outcome, restartCount(noon), exitCodeOfReport(await cluster.run('drift'))]).toEqual(['differs', 0, 0]);
 
+  for (const report of [noon, await cluster.run('status'), await cluster.run('verify'), await cluster.run('drift')]) {
+    expect(
+      report.findings.map(({ kind }) => kind),
+      report.mode,
+    ).not.toContain('wrong-version');
+    expect(laterOf(report).toSorted(), report.mode).toEqual(waitingOn('E_WINDOW', 0, 0, 1, 1, 2, 2));
+  }
+});
+
+it('nodes that lose their containers meanwhile get them back at noon, with the old release', async () => {
+  const host = cluster.host(1);
+  await host.run('docker stop starrocks-fe starrocks-be && docker rm starrocks-fe starrocks-be');
+  const { approval } = await cluster.run('plan');
+  if (approval === null) throw new Error('the plan has no approval');
+
+  const report = await cluster.run('deploy', { encodedApproval: encodeApproval(approval) });
+
+  expect([report.outcome, problemsOf(report), restartCount(report)]).toEqual(['differs', [], 0]);
+  const rows = [...report.frontends, ...report.backends];
+  expect(rows.map(row => [row['Alive'], row['Version']?.split('-')[0]])).toEqual(Array(6).fill(['true', '3.3.18']));
+});
+
+it('that upgrade opens a drift issue only once it has missed its window', async () => {
+  const issueNow = async () =>
+    driftIssue(withoutChangesOnTime(await cluster.run('drift')), null, new Date().toISOString());
+  expect(await issueNow()).toBeNull();
+
+  setClock(closesAtMs);
+  expect((await issueNow())?.body).toContain('has missed the restart window');
+});
+
+it('that upgrade is finished at night although the window closes', async () => {
   setClock(opensAtMs);
   const night = await scheduledDeploy(closeWindowAtFirstNode());
   expect([night.outcome, codesOf(night), restartCount(night)]).toEqual(['changed', [], 6]);

@@ -11,13 +11,26 @@ import {
 } from '#deploy/planner/plan/window-plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { restartWindowNotice } from '#deploy/planner/review/window-notice.ts';
+import { withoutDeviationsThatWaitForWindow } from '#deploy/planner/verify/deviation.ts';
+import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { allBackends, allFrontends, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { isServing } from '#deploy/planner/world/nodes/node-state.ts';
-import { stepTitle, stoppedNodes } from '#deploy/planner/world/step.ts';
+import { releaseAt } from '#deploy/planner/world/releases/running-release.ts';
+import { failuresAmongPostponedChanges, stepTitle, stoppedNodes } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { recipe } from '../../../worlds/recipe.ts';
 import { triple } from '../../../worlds/triple.ts';
-import { becomes, cluster, deployed, everything, type HostSketch, stopped, withBackends } from './worlds.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  emptyMachine,
+  everything,
+  type HostSketch,
+  stopped,
+  withBackends,
+  withMachine,
+} from './worlds.ts';
 
 const closed = withClosedWindow(everything);
 const three = (each: HostSketch = {}, policy: Partial<ClusterJson> = {}) => cluster([each, each, each], policy);
@@ -131,6 +144,18 @@ describe('while the window is closed', () => {
     expect([does, waiting]).toEqual([['downgrade starrocks-be on 10.0.0.1', 'downgrade starrocks-be on 10.0.0.2'], []]);
   });
 
+  it('an upgrade whose last node does not come up is rolled back, although every container has the new release', () => {
+    const { waves } = makePlan(three({}, NEWER), becomes(three({}, NEWER), three()), everything);
+    const afterLastNode =
+      waves[waves.findLastIndex(({ steps }) => steps.some(({ action }) => action === 'upgrade')) + 1];
+    if (afterLastNode === undefined) throw new Error('no wave follows the last node');
+    const world = stopped(afterLastNode.worldBefore, '10.0.0.1', 'starrocks-fe');
+
+    const { does, waiting } = atNoon(three(), world);
+
+    expect([does.filter(title => title.startsWith('downgrade')).length, waiting]).toEqual([6, []]);
+  });
+
   it('the rollback of a finished upgrade waits', () => {
     expect(atNoon(three(), becomes(three(), three({}, NEWER))).does).toEqual([]);
   });
@@ -152,6 +177,99 @@ describe('while the window is closed', () => {
       }
     });
     fc.assert(leavesNodesAlone, { numRuns: 60, seed: 1 });
+  });
+});
+
+describe('while an upgrade waits for the window', () => {
+  const HOST = '10.0.0.2';
+  const desired = three({}, NEWER);
+  const allNodes = [...nodes('be', 1, 2, 3), ...nodes('fe', 1, 2, 3)];
+  const envOf = (tag: string): string =>
+    `FE_IMAGE=starrocks/fe-ubuntu:${tag}\nFE_DIGEST=fe-\nBE_IMAGE=starrocks/be-ubuntu:${tag}\nBE_DIGEST=be-0-\n`;
+  const OLD_FILES = { '.env': envOf('3.3.18') };
+
+  /** The node has lost its container, and these files on its machine differ from the compiled ones. */
+  const withoutContainer = (service: string, texts: Record<string, string>): World =>
+    withMachine(stopped(becomes(desired, three()), HOST, service), HOST, machine => ({
+      ...machine,
+      containers: machine.containers.filter(container => container.service !== service),
+      file_hashes: { 'docker-compose.yml': 'old', ...machine.file_hashes },
+      differing_file_texts: texts,
+    }));
+
+  const releasesAfter = (world: World): string[] => {
+    const view = readOnlyView(desired, makePlan(desired, world, closed).worldAfter);
+    return [...view.frontends, ...view.backends].map(node => (isServing(node) ? `${releaseAt(node)}` : 'down'));
+  };
+
+  it.each([
+    ['starrocks-be', 'add'],
+    ['starrocks-fe', 'start'],
+  ])('%s gets its lost container back at once, with the release that the cluster runs', (service, action) => {
+    const world = withoutContainer(service, OLD_FILES);
+
+    expect(atNoon(desired, world)).toEqual({ does: [`${action} ${service} on ${HOST}`], waiting: allNodes });
+    expect(releasesAfter(world)).toEqual(Array(6).fill('3.3.18'));
+  });
+
+  it('the old definition is found in the Compose file, if another service has brought the new .env', () => {
+    const compose = `services:\n  starrocks-be:\n    image: starrocks/be-ubuntu:3.3.18\n    labels: { starrocks-ha.digest: be-0- }\n`;
+    const world = withoutContainer('starrocks-be', { 'docker-compose.yml': compose });
+
+    expect(releasesAfter(world)).toEqual(Array(6).fill('3.3.18'));
+  });
+
+  it.each([
+    ['has no earlier files', withoutContainer('starrocks-be', {})],
+    ['has the files of another release', withoutContainer('starrocks-be', { '.env': envOf('3.3.17') })],
+    ['has an image whose tag names no release', withoutContainer('starrocks-be', { '.env': envOf('latest') })],
+    [
+      'has a Compose file without the node',
+      withoutContainer('starrocks-be', { ...OLD_FILES, 'docker-compose.yml': '' }),
+    ],
+    [
+      'has lost the metadata too',
+      withMachine(withoutContainer('starrocks-fe', OLD_FILES), HOST, machine => ({
+        ...machine,
+        fe: emptyMachine().fe,
+      })),
+    ],
+  ])('a deploy creates no container, and fails with both ways out, if the machine %s', (_name, world) => {
+    const plan = makePlan(desired, world, closed);
+
+    expect(stepsToApprove(plan)).toEqual([]);
+    expect(failuresAmongPostponedChanges(plan.postponed)).toMatchObject([
+      {
+        code: 'E_NO_CONTAINER',
+        host: HOST,
+        ways_out: [[{ key: 'starrocks.version', value: '3.3.18' }, { run: 'deploy' }], [{ run: 'deploy' }]],
+      },
+    ]);
+  });
+
+  it.each<[string, HostSketch]>([
+    ['starrocks-be', { fe: null }],
+    ['starrocks-fe', { fe: 'observer', be: 0 }],
+  ])('no new machine replaces a dead %s, and the plan advises the old release', (service, sketch) => {
+    const larger = cluster([{}, {}, {}, sketch, sketch], NEWER);
+    const replaced = { ...larger, hosts: larger.hosts.filter(({ address }) => address !== '10.0.0.4') };
+
+    const plan = makePlan(replaced, stopped(becomes(replaced, four(sketch)), '10.0.0.4', service), closed);
+
+    const [failure] = [...plan.problems, ...failuresAmongPostponedChanges(plan.postponed)];
+    expect([failure?.host, failure?.ways_out[0]?.[0]]).toMatchObject(['10.0.0.5', { value: '3.3.18' }]);
+  });
+
+  it('the old release is no deviation of the nodes that wait for the window, and stays one of all others', () => {
+    const world = becomes(desired, three());
+    const { postponed } = makePlan(desired, world, closed);
+    const deviations = verifyCluster(desired, null, world, new Set()).filter(({ kind }) => kind === 'wrong-version');
+    const nodesLeft = (changes: typeof postponed) =>
+      withoutDeviationsThatWaitForWindow(deviations, changes).map(({ node }) => node);
+
+    expect(nodesLeft(postponed)).toEqual([]);
+    expect(nodesLeft(postponed.slice(1))).toEqual(nodes('be', 1));
+    expect(nodesLeft(postponed.map(change => ({ ...change, code: 'E_OUTAGE' })))).toHaveLength(6);
   });
 });
 
