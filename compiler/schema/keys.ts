@@ -49,13 +49,13 @@ export interface SchemaNode {
 }
 
 export type SchemaDefinitions = typeof schema.definitions;
-const byReference: ReadonlyMap<string, SchemaNode> = new Map(
+const SCHEMA_BY_REFERENCE: ReadonlyMap<string, SchemaNode> = new Map(
   Object.entries(schema.definitions).map(([name, node]) => [`#/definitions/${name}`, node]),
 );
 
 /** Returns the schema that a node refers to, or the node itself. This schema refers only to its own `definitions`. */
 export const resolveSchemaRef = (node: SchemaNode): SchemaNode =>
-  node.$ref === undefined ? node : (byReference.get(node.$ref) ?? {});
+  node.$ref === undefined ? node : (SCHEMA_BY_REFERENCE.get(node.$ref) ?? {});
 
 /** Returns the schema of a key of this mapping, or undefined if it has no such key. */
 export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): SchemaNode | undefined =>
@@ -78,11 +78,11 @@ export const isSettingsKind = (kind = ''): boolean => isConfMappingKind(kind) ||
  * @throws if an `x-edit` of the schema is malformed
  */
 export function schemaKeys(): readonly SchemaKey[] {
-  everyKey ??= keysOf(schema, '');
-  return everyKey;
+  cachedKeys ??= keysOf(schema, '');
+  return cachedKeys;
 }
 
-let everyKey: readonly SchemaKey[] | undefined;
+let cachedKeys: readonly SchemaKey[] | undefined;
 
 export const schemaKeyAt = (path: string): SchemaKey | undefined => schemaKeys().find(key => key.path === path);
 
@@ -164,11 +164,14 @@ export interface KeyChangeImpact {
 export function parseKeyChangeImpact(written: KeyChangeAnnotation): KeyChangeImpact {
   const { class: name, note = null, shares = false } = written;
   if (!isEditClass(name)) throw new Error(`x-edit: there is no class ${name}`);
+
   const services = written.services === undefined ? null : servicesOf(written.services);
-  if ((services !== null) !== (name === 'restart' || name === 'rolling')) {
+  const needsServices = name === 'restart' || name === 'rolling';
+  if ((services !== null) !== needsServices) {
     throw new Error(`x-edit: ${name} ${services === null ? 'lacks' : 'has'} services`);
   }
   if (name === 'immutable' && note === null) throw new Error('x-edit: immutable does not say what to do instead');
+
   return { class: name, services, redistributesMemory: shares, note };
 }
 
@@ -194,7 +197,8 @@ const ROLLS = { FE: 'the FEs', BE: 'the BEs', 'BE and FE': 'all nodes, role by r
  */
 export function describeKeyChangeImpact(edit: KeyChangeImpact): string {
   const { services, redistributesMemory, note } = edit;
-  const what = services === null ? '' : ` ${(edit.class === 'rolling' ? ROLLS : RESTARTS)[services]}`;
-  const others = redistributesMemory ? '; services of the same machine whose memory it changes restart too' : '';
-  return `${EDIT_CLAUSES[edit.class]}${what}${others}.${note === null ? '' : ` ${note}`}`;
+  const servicePhrases = edit.class === 'rolling' ? ROLLS : RESTARTS;
+  const servicesClause = services === null ? '' : ` ${servicePhrases[services]}`;
+  const memoryClause = redistributesMemory ? '; services of the same machine whose memory it changes restart too' : '';
+  return `${EDIT_CLAUSES[edit.class]}${servicesClause}${memoryClause}.${note === null ? '' : ` ${note}`}`;
 }

@@ -22,8 +22,8 @@ export const SSH_KEY_SYNONYMS: Readonly<Record<'user' | 'port' | 'sudo', readonl
 };
 
 function sshSynonyms(owner: string): Readonly<Record<string, string>> {
-  const pairs = Object.entries(SSH_KEY_SYNONYMS).flatMap(([key, all]) =>
-    all.map(name => [name, `${owner}${key}`] as const),
+  const pairs = Object.entries(SSH_KEY_SYNONYMS).flatMap(([key, synonyms]) =>
+    synonyms.map(name => [name, `${owner}${key}`] as const),
   );
   return Object.fromEntries(pairs);
 }
@@ -96,9 +96,9 @@ const KEY_SYNONYMS: Readonly<Record<string, Readonly<Record<string, string>>>> =
  * @returns the corrected file, and for each such key an error that shows what to write
  */
 export function relocateMisplacedKeys(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
-  const placing = new KeyRelocator();
-  const placed = placing.visit(root, schema, '');
-  return { root: placing.settle(placed), findings: placing.findings };
+  const relocator = new KeyRelocator();
+  const relocated = relocator.visit(root, schema, '');
+  return { root: relocator.applyMoves(relocated), findings: relocator.findings };
 }
 
 interface Move {
@@ -106,137 +106,175 @@ interface Move {
   readonly entry: MapEntry;
 }
 
+/** An entry whose key the schema of its mapping does not have. */
+interface UnknownEntry {
+  /** The key path of the mapping that holds the entry. */
+  readonly path: string;
+  readonly name: string;
+  readonly entry: MapEntry;
+}
+
 class KeyRelocator {
   readonly findings: ClusterYamlFinding[] = [];
-  private readonly keys: readonly SchemaKey[] = schemaKeys();
-  /** Misplaced entries that belong in another part of the file. `settle` inserts them after `visit` has finished. */
-  private readonly moves: Move[] = [];
+  readonly #keys: readonly SchemaKey[] = schemaKeys();
+  /** Misplaced entries that belong in another part of the file. `applyMoves` inserts them after `visit` has finished. */
+  readonly #moves: Move[] = [];
 
   visit(node: YamlNode, reference: SchemaNode, path: string): YamlNode {
     const schema = resolveSchemaRef(reference);
     if (node.kind === 'list') return mapListItems(node, item => this.visit(item, schema.items ?? {}, `${path}[]`));
     if (node.kind === 'scalar' || schema.properties === undefined) return node;
-    let placed: MapNode = { ...node, entries: new Map() };
-    const strangers: [string, MapEntry][] = [];
+
+    let map: MapNode = { ...node, entries: new Map() };
+    const unknownEntries: UnknownEntry[] = [];
     for (const [name, entry] of node.entries) {
-      const known = schemaOfKey(schema, name);
-      if (known === undefined) strangers.push([name, entry]);
-      else placed = put(placed, [name], { ...entry, value: this.visit(entry.value, known, childKeyPath(path, name)) });
+      const keySchema = schemaOfKey(schema, name);
+      if (keySchema === undefined) {
+        unknownEntries.push({ path, name, entry });
+        continue;
+      }
+
+      const value = this.visit(entry.value, keySchema, childKeyPath(path, name));
+      map = withEntry(map, [name], { ...entry, value });
     }
-    for (const [name, entry] of strangers) placed = this.place(placed, path, name, entry);
-    return placed;
+
+    for (const unknownEntry of unknownEntries) map = this.#relocate(map, unknownEntry);
+    return map;
   }
 
-  settle(root: YamlNode): YamlNode {
-    return root.kind === 'map'
-      ? this.moves.reduce((map, { targetKeyPath, entry }) => put(map, targetKeyPath, entry), root)
-      : root;
+  applyMoves(root: YamlNode): YamlNode {
+    if (root.kind !== 'map') return root;
+    return this.#moves.reduce((map, { targetKeyPath, entry }) => withEntry(map, targetKeyPath, entry), root);
   }
 
-  private place(owner: MapNode, path: string, name: string, entry: MapEntry): MapNode {
+  /** Returns `owner` with the entry under the key that was meant. If that key is outside `owner`, notes a move instead. */
+  #relocate(owner: MapNode, unknownEntry: UnknownEntry): MapNode {
+    const { path, name, entry } = unknownEntry;
     // Do not move a key for which the schema validator has a more specific hint.
-    const target = hasSpecificUnknownKeyHint(path, name) ? undefined : this.targetOf(path, name, entry.value);
-    if (target === undefined) return put(owner, [name], entry);
-    if (target.includes(BESIDE)) return this.leaveOut(owner, path, name, entry, target.split(BESIDE)[1] ?? '');
-    const inside = path === '' || target.startsWith(`${path}.`);
-    const steps = (inside && path !== '' ? target.slice(path.length + 1) : target).split('.');
-    // If the mapping already exists, the hint must not tell the user to write it again.
-    const there = inside && steps.length > 1 && owner.entries.has(steps[0] ?? '') ? steps[0] : undefined;
-    const right = steps
-      .slice(there === undefined ? 0 : 1)
-      .reduceRight((inner, step) => `${step}: ${inner === '' ? this.valueFor(target, entry) : `{ ${inner} }`}`, '');
-    const where = there === undefined ? (inside ? '' : ' at the top level of the file') : ` under \`${there}\``;
-    const place =
-      path === '' ? 'The file' : path.endsWith('[]') ? `An entry of \`${lastOf(path)}\`` : `\`${lastOf(path)}\``;
+    const target = hasSpecificUnknownKeyHint(path, name) ? undefined : this.#intendedKeyPath(path, name, entry.value);
+    if (target === undefined) return withEntry(owner, [name], entry);
+
+    if (target.includes(BESIDE)) {
+      this.findings.push(belongsInSiblingError(unknownEntry, target.split(BESIDE)[1] ?? ''));
+      return owner;
+    }
+
+    const isInsideOwner = path === '' || target.startsWith(`${path}.`);
+    const steps = (isInsideOwner && path !== '' ? target.slice(path.length + 1) : target).split('.');
+    const role = feRoleFor(target, entry);
+    const valueText = role ?? previewValue(entry.value, lastKeyOf(target));
     this.findings.push({
       code: 'E_UNKNOWN_KEY',
       at: entry.key,
-      message: `${place} has no key \`${name}\`.`,
-      hint: `Write \`${right}\`${where}.`,
+      message: `${describeMapping(path)} has no key \`${name}\`.`,
+      hint: isInsideOwner
+        ? hintWithinMapping(owner, steps, valueText)
+        : `Write \`${nestedYaml(steps, valueText)}\` at the top level of the file.`,
     });
-    const role = this.roleFor(target, entry);
-    const meant =
+
+    const corrected =
       role === undefined ? entry : { ...entry, value: { ...entry.value, value: role, sourceText: role } as YamlNode };
-    if (inside) return put(owner, steps, meant);
-    this.moves.push({ targetKeyPath: steps, entry: meant });
+    if (isInsideOwner) return withEntry(owner, steps, corrected);
+
+    this.#moves.push({ targetKeyPath: steps, entry: corrected });
     return owner;
-  }
-
-  /** Reports an entry that belongs in a sibling of its mapping, and returns the mapping without that entry. */
-  private leaveOut(owner: MapNode, path: string, name: string, entry: MapEntry, target: string): MapNode {
-    const [key = '', inner] = target.split('.');
-    this.findings.push({
-      code: 'E_UNKNOWN_KEY',
-      at: entry.key,
-      message: `\`${lastOf(path)}\` has no key \`${name}\`.`,
-      hint: `Write \`${key}: { ${inner}: ${previewValue(entry.value, inner)} }\` beside \`${lastOf(path)}\`.`,
-    });
-    return owner;
-  }
-
-  /**
-   * Returns the value to show in the hint for a misplaced key. This is the value as written, except that a word for an
-   * FE role, such as `leader`, is replaced with the valid one, such as `follower`.
-   */
-  private valueFor(target: string, entry: MapEntry): string {
-    return this.roleFor(target, entry) ?? previewValue(entry.value, lastOf(target));
-  }
-
-  private roleFor(target: string, { value }: MapEntry): string | undefined {
-    const allowed = schemaKeyAt(target)?.allowedValues ?? null;
-    return value.kind === 'scalar' && allowed !== null ? guessFeRole(value.sourceText) : undefined;
   }
 
   /** Returns the full path of the key that the user probably meant, or undefined if none is likely. */
-  private targetOf(path: string, name: string, value: YamlNode): string | undefined {
-    const plain = name.toLowerCase().replaceAll('-', '_');
-    const names = KEY_SYNONYMS[path] ?? {};
-    const other = Object.hasOwn(names, plain) ? names[plain] : undefined;
-    if (other !== undefined) return childKeyPath(path, other);
-    const fitting = this.keys.filter(key => fits(value, key.types) && !key.path.slice(path.length).includes('[]'));
-    const here = fitting.filter(({ parentPath }) => parentPath === path);
+  #intendedKeyPath(path: string, name: string, value: YamlNode): string | undefined {
+    const plainName = name.toLowerCase().replaceAll('-', '_');
+    const synonyms = KEY_SYNONYMS[path] ?? {};
+    const rightName = Object.hasOwn(synonyms, plainName) ? synonyms[plainName] : undefined;
+    if (rightName !== undefined) return childKeyPath(path, rightName);
+
+    const fittingKeys = this.#keys.filter(
+      key => hasShapeOf(value, key.types) && !key.path.slice(path.length).includes('[]'),
+    );
+    const siblings = fittingKeys.filter(({ parentPath }) => parentPath === path);
     // Suggest only keys with the same service prefix: `be_heap` is not a typo of `fe_heap`, nor `be_memory` of
     // `memory`.
-    const [service = ''] = /^(fe|be|cn)_/.exec(plain) ?? [];
-    const near = nearestMatch(
-      plain,
-      here.flatMap(key => (key.name.startsWith(service) ? key.name : [])),
-    );
-    if (near !== undefined) return childKeyPath(path, near);
-    const same = fitting.filter(key => key.name === plain);
-    const inside = same.filter(({ path: full }) => path === '' || full.startsWith(`${path}.`));
+    const [service = ''] = /^(fe|be|cn)_/.exec(plainName) ?? [];
+    const siblingNames = siblings.flatMap(key => (key.name.startsWith(service) ? key.name : []));
+    const nearest = nearestMatch(plainName, siblingNames);
+    if (nearest !== undefined) return childKeyPath(path, nearest);
+
+    const namesakes = fittingKeys.filter(key => key.name === plainName);
+    const below = namesakes.filter(key => path === '' || key.path.startsWith(`${path}.`));
     const candidates =
-      inside.length > 0 ? inside : same.filter(({ path: full }) => !full.includes('[]') && !full.includes('.'));
+      below.length > 0 ? below : namesakes.filter(key => !key.path.includes('[]') && !key.path.includes('.'));
     const depth = (key: SchemaKey): number => key.path.split('.').length;
-    return candidates.toSorted(
-      (a, b) => this.countOtherRequiredKeys(a) - this.countOtherRequiredKeys(b) || depth(a) - depth(b),
-    )[0]?.path;
+    const [likeliest] = candidates.toSorted(
+      (a, b) => this.#countOtherRequiredKeys(a) - this.#countOtherRequiredKeys(b) || depth(a) - depth(b),
+    );
+    return likeliest?.path;
   }
 
   /** Counts the other required keys of the mapping that holds this key. */
-  private readonly countOtherRequiredKeys = (key: SchemaKey): number =>
-    this.keys.filter(({ parentPath, name, required }) => required && parentPath === key.parentPath && name !== key.name)
-      .length;
+  #countOtherRequiredKeys(key: SchemaKey): number {
+    const siblings = this.#keys.filter(({ parentPath, name }) => parentPath === key.parentPath && name !== key.name);
+    return siblings.filter(({ required }) => required).length;
+  }
 }
 
-const lastOf = (path: string): string => path.replace(/\[\]$/, '').split('.').at(-1) ?? path;
+/** Reports an entry that belongs in a sibling of its mapping. `target` is its path from their common parent. */
+function belongsInSiblingError({ path, name, entry }: UnknownEntry, target: string): ClusterYamlFinding {
+  const [key = '', inner] = target.split('.');
+  return {
+    code: 'E_UNKNOWN_KEY',
+    at: entry.key,
+    message: `\`${lastKeyOf(path)}\` has no key \`${name}\`.`,
+    hint: `Write \`${key}: { ${inner}: ${previewValue(entry.value, inner)} }\` beside \`${lastKeyOf(path)}\`.`,
+  };
+}
+
+/** Returns the valid word, such as `follower`, if the entry has another word for an FE's role, such as `leader`. */
+function feRoleFor(target: string, { value }: MapEntry): string | undefined {
+  const allowed = schemaKeyAt(target)?.allowedValues ?? null;
+  return value.kind === 'scalar' && allowed !== null ? guessFeRole(value.sourceText) : undefined;
+}
+
+/** Says what to write at the path `steps` below `owner`. The user must not write a mapping again that `owner` has. */
+function hintWithinMapping(owner: MapNode, steps: readonly string[], valueText: string): string {
+  const [firstStep = '', ...laterSteps] = steps;
+  const hasParentAlready = laterSteps.length > 0 && owner.entries.has(firstStep);
+  return hasParentAlready
+    ? `Write \`${nestedYaml(laterSteps, valueText)}\` under \`${firstStep}\`.`
+    : `Write \`${nestedYaml(steps, valueText)}\`.`;
+}
+
+/** Returns `ssh: { port: 22 }` for the steps `ssh` and `port`. */
+const nestedYaml = (steps: readonly string[], valueText: string): string =>
+  steps.reduceRight((inner, step) => `${step}: ${inner === '' ? valueText : `{ ${inner} }`}`, '');
+
+/** Names the mapping at this path, for the start of a sentence. */
+function describeMapping(path: string): string {
+  if (path === '') return 'The file';
+  return path.endsWith('[]') ? `An entry of \`${lastKeyOf(path)}\`` : `\`${lastKeyOf(path)}\``;
+}
+
+const lastKeyOf = (path: string): string => path.replace(/\[\]$/, '').split('.').at(-1) ?? path;
 
 /** Whether a value has the right shape: mapping, list or scalar. A scalar of the wrong type is a separate mistake. */
-function fits(value: YamlNode, types: readonly string[]): boolean {
+function hasShapeOf(value: YamlNode, types: readonly string[]): boolean {
   if (value.kind === 'map') return types.includes('object');
   if (value.kind === 'list') return types.includes('array');
   return types.some(type => type !== 'object' && type !== 'array');
 }
 
 /** Returns the mapping with an entry at a path below it. A value that is already there stays. */
-function put(map: MapNode, [name = '', ...rest]: readonly string[], entry: MapEntry): MapNode {
-  const there = map.entries.get(name);
-  if (rest.length === 0 && there !== undefined) return map;
+function withEntry(map: MapNode, [name = '', ...rest]: readonly string[], entry: MapEntry): MapNode {
+  const existing = map.entries.get(name);
+  if (rest.length === 0 && existing !== undefined) return map;
   if (rest.length === 0) return { ...map, entries: new Map([...map.entries, [name, entry]]) };
-  const inner = there?.value ?? { kind: 'map', at: entry.value.at, entries: new Map() };
+
+  const inner = existing?.value ?? { kind: 'map', at: entry.value.at, entries: new Map() };
   if (inner.kind !== 'map') return map;
+
   return {
     ...map,
-    entries: new Map([...map.entries, [name, { key: there?.key ?? entry.key, value: put(inner, rest, entry) }]]),
+    entries: new Map([
+      ...map.entries,
+      [name, { key: existing?.key ?? entry.key, value: withEntry(inner, rest, entry) }],
+    ]),
   };
 }

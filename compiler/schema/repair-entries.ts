@@ -16,8 +16,8 @@ import { isSettingsKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaT
 import { guessFeRole, previewValue } from './suggestions.ts';
 
 /**
- * Repairs mappings in which YAML took a value for a key, such as `{address:192.168.1.12}` or `192.168.1.12: { fe: none
- * }`, so that the mistake does not cause further errors.
+ * Repairs mappings in which YAML took a value for a key, such as `{address:192.168.1.12}` or
+ * `192.168.1.12: { fe: none }`, so that the mistake does not cause further errors.
  * @returns the corrected file, and an error for each such mapping that shows what to write
  */
 export function repairMisparsedMappings(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
@@ -26,18 +26,20 @@ export function repairMisparsedMappings(root: YamlNode): { root: YamlNode; findi
 }
 
 function repairNode(node: YamlNode, reference: SchemaNode, findings: ClusterYamlFinding[]): YamlNode {
-  const described = resolveSchemaRef(reference);
+  const nodeSchema = resolveSchemaRef(reference);
   if (node.kind === 'scalar') return node;
-  if (node.kind === 'list') return mapListItems(node, item => repairNode(item, described.items ?? {}, findings));
-  const spaced = splitAtColons(node, findings);
-  const list = schemaTypes(described).includes('array')
-    ? listOf(spaced, resolveSchemaRef(described.items ?? {}), findings)
+  if (node.kind === 'list') return mapListItems(node, item => repairNode(item, nodeSchema.items ?? {}, findings));
+
+  const split = splitAtColons(node, findings);
+  const list = schemaTypes(nodeSchema).includes('array')
+    ? convertToList(split, resolveSchemaRef(nodeSchema.items ?? {}), findings)
     : null;
-  if (list !== null) return repairNode(list, described, findings);
-  const named = isSettingsKind(described['x-kind'])
-    ? withoutEquals(rejoinAtCommas(spaced, findings), findings)
-    : withRequiredKey(spaced, described, findings);
-  return mapEntryValues(named, (value, name) => repairNode(value, schemaOfKey(described, name) ?? {}, findings));
+  if (list !== null) return repairNode(list, nodeSchema, findings);
+
+  const repaired = isSettingsKind(nodeSchema['x-kind'])
+    ? withoutEquals(rejoinAtCommas(split, findings), findings)
+    : withRequiredKey(split, nodeSchema, findings);
+  return mapEntryValues(repaired, (value, name) => repairNode(value, schemaOfKey(nodeSchema, name) ?? {}, findings));
 }
 
 /** Repairs and reports a missing blank after a colon: YAML reads `{fe:observer}` as one key without a value. */
@@ -47,35 +49,41 @@ function splitAtColons(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
     if (key === undefined || value === undefined || !isEmpty(entry.value)) return [name, entry];
     return [key, { ...entry, value: scalar(value, entry.key) }];
   });
-  const joined = split.filter(([name]) => !map.entries.has(name)).length;
-  if (joined === 0) return map;
-  const mended = { ...map, entries: new Map(split) };
+
+  const splitCount = split.filter(([name]) => !map.entries.has(name)).length;
+  if (splitCount === 0) return map;
+
+  const repaired = { ...map, entries: new Map(split) };
   findings.push({
     code: 'E_YAML_SYNTAX',
     at: map.at,
-    message: `A space is missing after ${joined === 1 ? 'a colon' : `${joined} colons`}.`,
-    hint: `Write \`${previewValue(mended)}\`.`,
+    message: `A space is missing after ${splitCount === 1 ? 'a colon' : `${splitCount} colons`}.`,
+    hint: `Write \`${previewValue(repaired)}\`.`,
   });
-  return mended;
+  return repaired;
 }
 
 /**
- * Repairs and reports an unquoted comma in a value between braces: YAML reads `{ audit_log_modules: slow_query, query
- * }` as two keys, the second without a value.
+ * Repairs and reports an unquoted comma in a value between braces: YAML reads
+ * `{ audit_log_modules: slow_query, query }` as two keys, the second without a value.
  */
 function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
   const entries: [string, MapEntry][] = [];
   const joined = new Map<string, ScalarNode>();
+
   for (const [name, entry] of map.entries) {
-    const [owner, before] = entries.at(-1) ?? [];
-    if (owner === undefined || !entry.lacksColon || !isEmpty(entry.value) || !isUnquoted(before?.value)) {
+    const [previousName, previous] = entries.at(-1) ?? [];
+    const isBareKey = entry.lacksColon && isEmpty(entry.value);
+    if (previousName === undefined || !isBareKey || !isUnquoted(previous?.value)) {
       entries.push([name, entry]);
       continue;
     }
-    const { sourceText, at } = joined.get(owner) ?? before.value;
+
+    const { sourceText, at } = joined.get(previousName) ?? previous.value;
     const comma = entry.key.start - at.end > 1 ? ', ' : ',';
-    joined.set(owner, scalar(`${sourceText}${comma}${name}`, { start: at.start, end: entry.key.end }));
+    joined.set(previousName, scalar(`${sourceText}${comma}${name}`, { start: at.start, end: entry.key.end }));
   }
+
   for (const [name, { sourceText: source, at }] of joined)
     findings.push({
       code: 'E_YAML_SYNTAX',
@@ -83,9 +91,9 @@ function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
       message: `Between braces, a comma ends the value of \`${name}\`, and YAML reads the rest as keys without values.`,
       hint: `Put the whole value in quotes: \`${name}: "${hideIfSecret(name, source)}"\`. If a key follows the comma, give it a colon and a value.`,
     });
-  return joined.size === 0
-    ? map
-    : mapEntryValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
+
+  if (joined.size === 0) return map;
+  return mapEntryValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
 }
 
 /**
@@ -94,15 +102,16 @@ function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
  */
 const withoutEquals = (map: MapNode, findings: ClusterYamlFinding[]): MapNode =>
   mapEntryValues(map, (value, name) => {
-    const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.sourceText) ?? []) : [];
-    if (meant === undefined) return value;
+    const [, intended] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.sourceText) ?? []) : [];
+    if (intended === undefined) return value;
+
     findings.push({
       code: 'E_FORMAT',
       at: value.at,
       message: `The value of \`${name}\` begins with \`=\`, which StarRocks would read as a part of it.`,
-      hint: `Write \`${name}: ${hideIfSecret(name, meant)}\`. If the \`=\` belongs to the value, put the value in quotes.`,
+      hint: `Write \`${name}: ${hideIfSecret(name, intended)}\`. If the \`=\` belongs to the value, put the value in quotes.`,
     });
-    return scalar(meant, value.at);
+    return scalar(intended, value.at);
   });
 
 /** Whether a scalar was written without quotes. The span of a quoted value is longer than its text. */
@@ -113,25 +122,27 @@ const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
  * Converts a mapping whose keys are addresses or folders, as in an Ansible inventory, to the list that cluster.yaml
  * expects, and reports the mistake. Returns null for any other mapping.
  */
-function listOf(map: MapNode, item: SchemaNode, findings: ClusterYamlFinding[]): YamlNode | null {
-  const [identity = ''] = item.required ?? [];
-  const names = [...map.entries];
-  if (names.length === 0 || !names.every(([name]) => keyImpliedByShorthandEntry(name) === identity)) return null;
-  const items = names.map(([name, { key, value }]): YamlNode => {
+function convertToList(map: MapNode, item: SchemaNode, findings: ClusterYamlFinding[]): YamlNode | null {
+  const [requiredKey = ''] = item.required ?? [];
+  const entries = [...map.entries];
+  if (entries.length === 0 || !entries.every(([name]) => keyImpliedByShorthandEntry(name) === requiredKey)) return null;
+
+  const items = entries.map(([name, { key, value }]): YamlNode => {
     const entry: MapNode = { kind: 'map', at: key, entries: new Map([[name, { key, value }]]) };
     return isEmpty(value) && schemaTypes(item).includes('string')
       ? scalar(name, key)
       : withRequiredKey(entry, item, []);
   });
-  const shown = items.slice(0, 3).map(item => previewValue(item));
+
+  const previews = items.slice(0, 3).map(item => previewValue(item));
   findings.push({
     code: 'E_TYPE',
     at: map.at,
-    message: `This is a list: each \`${identity}\` begins an entry of its own.`,
+    message: `This is a list: each \`${requiredKey}\` begins an entry of its own.`,
     hint:
-      items.length > shown.length
-        ? `Write ${shown.map(one => `\`- ${one}\``).join(', ')} and so on, each on a line.`
-        : `Write \`[${shown.join(', ')}]\`.`,
+      items.length > previews.length
+        ? `Write ${previews.map(preview => `\`- ${preview}\``).join(', ')} and so on, each on a line.`
+        : `Write \`[${previews.join(', ')}]\`.`,
   });
   return { kind: 'list', at: map.at, items };
 }
@@ -142,31 +153,41 @@ function withRequiredKey(
   { required = [], properties = {} }: SchemaNode,
   findings: ClusterYamlFinding[],
 ): MapNode {
-  const [identity = ''] = required;
-  const found = [...map.entries].filter(([name]) => keyImpliedByShorthandEntry(name) === identity);
-  const [[name, { key, value }] = [undefined, { key: map.at, value: map }]] = found;
-  if (name === undefined || found.length > 1 || map.entries.has(identity)) return map;
-  const others = [...map.entries].filter(([other]) => other !== name);
+  const [requiredKey = ''] = required;
+
+  const shorthands = [...map.entries].filter(([name]) => keyImpliedByShorthandEntry(name) === requiredKey);
+  const [shorthand] = shorthands;
+  if (shorthand === undefined || shorthands.length > 1 || map.entries.has(requiredKey)) return map;
+
+  const [name, { key, value }] = shorthand;
+  const others = [...map.entries].filter(([otherName]) => otherName !== name);
   const inner = value.kind === 'map' ? [...value.entries] : settingOf(value, properties);
-  const mended = { ...map, entries: new Map([[identity, { key, value: scalar(name, key) }], ...others, ...inner]) };
+
+  const repaired = {
+    ...map,
+    entries: new Map([[requiredKey, { key, value: scalar(name, key) }], ...others, ...inner]),
+  };
+
   findings.push({
     code: 'E_MISSING_KEY',
     at: map.at,
-    message: `\`${name}\` is written as a key, but is the \`${identity}\` of this entry.`,
-    hint: `Write \`- ${previewValue(mended)}\`.`,
+    message: `\`${name}\` is written as a key, but is the \`${requiredKey}\` of this entry.`,
+    hint: `Write \`- ${previewValue(repaired)}\`.`,
   });
-  return mended;
+  return repaired;
 }
 
 /** Finds the setting that a single word means: `observer` is a value of `fe`, and `SSD` one of `medium`. */
 function settingOf(value: YamlNode, properties: Readonly<Record<string, SchemaNode>>): [string, MapEntry][] {
   if (value.kind !== 'scalar' || isEmpty(value)) return [];
+
   for (const [name, reference] of Object.entries(properties)) {
     const { enum: words = [] } = resolveSchemaRef(reference);
     const word =
       nearestMatch(value.sourceText, words, 1) ?? (name === 'fe' ? guessFeRole(value.sourceText) : undefined);
     if (word !== undefined) return [[name, { key: value.at, value: scalar(word, value.at) }]];
   }
+
   return [];
 }
 

@@ -73,15 +73,16 @@ const NOT_WRITTEN = {};
 const readCache = new WeakMap<object, Map<SchemaNode, unknown>>();
 const defaultsCache = new WeakMap<object, Map<SchemaNode, unknown>>();
 
-/** Returns the cached result for this object and schema, and calls `find` if there is none. */
-function memoize<T>(before: WeakMap<object, Map<SchemaNode, T>>, of: object, schema: SchemaNode, find: () => T): T {
-  let found = before.get(of);
-  if (found === undefined) {
-    found = new Map<SchemaNode, T>();
-    before.set(of, found);
+/** Returns the cached result for this object and schema, and calls `compute` if there is none. */
+function memoize<T>(cache: WeakMap<object, Map<SchemaNode, T>>, key: object, schema: SchemaNode, compute: () => T): T {
+  let results = cache.get(key);
+  if (results === undefined) {
+    results = new Map<SchemaNode, T>();
+    cache.set(key, results);
   }
-  if (!found.has(schema)) found.set(schema, find());
-  return found.get(schema) as T;
+
+  if (!results.has(schema)) results.set(schema, compute());
+  return results.get(schema) as T;
 }
 
 function readNode(reference: SchemaNode, nodes: YamlNodesByPriority): unknown {
@@ -95,33 +96,41 @@ function readWritten(reference: SchemaNode, nodes: YamlNodesByPriority): unknown
   if (properties !== undefined) {
     // A mapping with a required key is not merged: a host's own bastion must not inherit the user of the one in
     // `defaults`.
-    const own = required === undefined ? nodes : [highestPriorityYamlNode(nodes)];
+    const sources = required === undefined ? nodes : [highestPriorityYamlNode(nodes)];
     return mapProperties(properties, (inner, key) =>
       readNode(
         inner,
-        own.map(node => childNode(node, key)),
+        sources.map(node => childNode(node, key)),
       ),
     );
   }
+
   const node = highestPriorityYamlNode(nodes);
   if (item !== undefined) return listItems(node).map(entry => readNode(item, [entry]));
+
   const types = schemaTypes(schema);
-  if (types.includes('object')) return confLinesOf(nodes);
+  return types.includes('object') ? confLinesOf(nodes) : readScalar(node, types, schema.pattern);
+}
+
+/** Reads a scalar as the first of these types that it has. */
+function readScalar(node: YamlNode | undefined, types: readonly string[], pattern: string | undefined): unknown {
+  const readText = pattern === FOLDER ? folderValue : textValue;
   return (
-    (types.includes('string') ? (schema.pattern === FOLDER ? folder(node) : textValue(node)) : undefined) ??
+    (types.includes('string') ? readText(node) : undefined) ??
     (types.includes('boolean') ? booleanValue(node) : undefined) ??
     (types.includes('integer') ? integerValue(node) : undefined) ??
-    (types.includes('number') && node?.kind === 'scalar' && typeof node.value === 'number'
-      ? { value: node.value, at: node.at }
-      : undefined)
+    (types.includes('number') ? numberValue(node) : undefined)
   );
 }
+
+const numberValue = (node: YamlNode | undefined): Located<number> | undefined =>
+  node?.kind === 'scalar' && typeof node.value === 'number' ? { value: node.value, at: node.at } : undefined;
 
 /** The pattern of every key that is a folder on the machine. */
 const FOLDER = '^/[A-Za-z0-9_.@+/-]*$';
 
 /** Reads a folder without doubled or trailing slashes. */
-function folder(node: YamlNode | undefined): Located<string> | undefined {
+function folderValue(node: YamlNode | undefined): Located<string> | undefined {
   const written = textValue(node);
   return written && { ...written, value: written.value.replace(/\/{2,}/g, '/').replace(/(.)\/$/, '$1') };
 }
@@ -137,8 +146,10 @@ export const confLinesOf = (nodes: YamlNodesByPriority): ConfLines =>
   [...mergeMappings(nodes).entries].map(([name, { key, value }]) => ({ name, key, value }));
 
 /** Returns a value as StarRocks gets it; '' for a list or a mapping. A number keeps the digits that the user wrote. */
-export const confValueText = (value: YamlNode): string =>
-  value.kind !== 'scalar' ? '' : typeof value.value === 'number' ? value.sourceText : String(value.value);
+export function confValueText(value: YamlNode): string {
+  if (value.kind !== 'scalar') return '';
+  return typeof value.value === 'number' ? value.sourceText : String(value.value);
+}
 
 export const confLinesAsRecord = (lines: ConfLines): Record<string, string> =>
   Object.fromEntries(lines.map(({ name, value }) => [name, confValueText(value)]));
@@ -157,22 +168,23 @@ function applyDefaultsCached(reference: SchemaNode, values: unknown): unknown {
 }
 
 function applyDefaultsUncached(reference: SchemaNode, values: unknown): unknown {
-  const { properties, items: item, default: standard = null } = resolveSchemaRef(reference);
+  const { properties, items: item, default: defaultValue = null } = resolveSchemaRef(reference);
   if (properties !== undefined) {
-    const read = values as Record<string, unknown>;
-    return mapProperties(properties, (inner, key) => applyDefaultsCached(inner, read[key]));
+    const valuesByKey = values as Record<string, unknown>;
+    return mapProperties(properties, (inner, key) => applyDefaultsCached(inner, valuesByKey[key]));
   }
+
   if (Array.isArray(values))
-    return item === undefined ? confLinesAsRecord(values) : values.map(one => applyDefaultsCached(item, one));
-  return (values as Located<unknown> | undefined)?.value ?? standard;
+    return item === undefined ? confLinesAsRecord(values) : values.map(value => applyDefaultsCached(item, value));
+  return (values as Located<unknown> | undefined)?.value ?? defaultValue;
 }
 
 function mapProperties(
-  of: Readonly<Record<string, SchemaNode>>,
-  value: (inner: SchemaNode, key: string) => unknown,
+  properties: Readonly<Record<string, SchemaNode>>,
+  compute: (inner: SchemaNode, key: string) => unknown,
 ): object {
   const values: Record<string, unknown> = {};
-  for (const key in of) values[key] = value(of[key] as SchemaNode, key);
+  for (const key in properties) values[key] = compute(properties[key] as SchemaNode, key);
   // Return a copy for speed: V8 stores an object that grew key by key as a hash table, and reads a copy much faster.
   return { ...values };
 }

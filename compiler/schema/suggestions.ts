@@ -41,39 +41,46 @@ function inlineValue(node: YamlNode, key: string): string {
 export function suggestValue(node: YamlNode, reference: SchemaNode): string | undefined {
   const schema = resolveSchemaRef(reference);
   const isList = schemaTypes(schema).includes('array');
-  if (node.kind === 'map') return isList ? listOf(node) : onlyWordOf(node, schema);
-  if (node.kind === 'scalar' && isList) return withoutDashes(node.sourceText, schema);
+  if (node.kind === 'map') return isList ? suggestOneEntryList(node) : suggestOnlyWord(node, schema);
+  if (node.kind === 'scalar' && isList) return suggestListWithoutDashes(node.sourceText, schema);
   if (node.kind === 'scalar' && schema === schemaDefinitions.fe) return guessFeRole(node.sourceText);
   if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.sourceText))
-    return withSigns(node.sourceText.split(/ +/), schema);
+    return suggestJoinedNumbers(node.sourceText.split(/ +/), schema);
+
   const parts = node.kind === 'list' ? node.items : [node];
   const texts = parts.flatMap(part => (part.kind === 'scalar' && part.sourceText !== '' ? [part.sourceText] : []));
   // Suggest nothing unless all parts are plain values that fit into a hint of one line.
   if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150) return undefined;
-  if (schema.type === 'object' && schema.properties === undefined) return mappingOf(texts, schema);
+
+  if (schema.type === 'object' && schema.properties === undefined) return suggestMapping(texts, schema);
   if (node.kind !== 'list') return undefined;
-  const [only = '', ...others] = texts;
-  return others.length === 0 && schema.enum?.includes(only) ? only : joined(texts, schema);
+
+  const [firstText = ''] = texts;
+  const isOneAllowedWord = texts.length === 1 && schema.enum?.includes(firstText);
+  return isOneAllowedWord ? firstText : suggestJoinedText(texts, schema);
 }
 
 /**
  * Joins blank-separated numbers with `:` for an owner, or `,` for CPUs. Two CPUs that are not neighbours get no
  * suggestion, because they may be the ends of a range.
  */
-function withSigns(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+function suggestJoinedNumbers(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
   if (kind === 'owner') return numbers.length === 2 ? JSON.stringify(numbers.join(':')) : undefined;
-  const isClear = numbers.length > 2 || Number(numbers[1]) - Number(numbers[0]) === 1;
-  return kind === 'cpuset' && isClear ? JSON.stringify(numbers.join(',')) : undefined;
+
+  const isUnambiguous = numbers.length > 2 || Number(numbers[1]) - Number(numbers[0]) === 1;
+  return kind === 'cpuset' && isUnambiguous ? JSON.stringify(numbers.join(',')) : undefined;
 }
 
 /** Returns the one value of a mapping such as `{ role: observer }`, if it is a word that the key takes. */
-function onlyWordOf({ entries }: MapNode, schema: SchemaNode): string | undefined {
-  const [only, other] = entries.values();
-  return schema.enum?.find(word => other === undefined && textValue(only?.value)?.value === word);
+function suggestOnlyWord({ entries }: MapNode, schema: SchemaNode): string | undefined {
+  if (entries.size > 1) return undefined;
+
+  const [onlyEntry] = entries.values();
+  return schema.enum?.find(word => textValue(onlyEntry?.value)?.value === word);
 }
 
 /** Returns the list whose entries lack the blank after their dashes. YAML has joined them into one text. */
-function withoutDashes(text: string, schema: SchemaNode): string | undefined {
+function suggestListWithoutDashes(text: string, schema: SchemaNode): string | undefined {
   const list = /^-\S+( -\S+)*$/.test(text) ? parseAsSchemaValue(text.replaceAll(/(^| )-/g, '$1'), schema) : undefined;
   return list === undefined ? undefined : toInlineYaml(list);
 }
@@ -81,11 +88,15 @@ function withoutDashes(text: string, schema: SchemaNode): string | undefined {
 type NamedValue = readonly [name: string, value: string];
 
 /** Converts lines in the form of another program to an inline YAML mapping for a hint, if each line is understood. */
-function mappingOf(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+function suggestMapping(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
   const lines = texts.flatMap(text => text.trim().split('\n'));
-  const read = lines.map(line => (kind === 'addresses' ? namesInHostsLine(line.trim()) : assignmentIn(line.trim())));
-  if (read.some(values => values.length === 0)) return undefined;
-  const entries = read
+
+  const valuesByLine = lines.map(line =>
+    kind === 'addresses' ? namesInHostsLine(line.trim()) : assignmentIn(line.trim()),
+  );
+  if (valuesByLine.some(values => values.length === 0)) return undefined;
+
+  const entries = valuesByLine
     .flat()
     .map(([name, value]) => `${name}: ${holdsSecret(name, value) ? '…' : toInlineYaml(parseScalar(value))}`);
   return `{ ${entries.join(', ')} }`;
@@ -95,24 +106,27 @@ function mappingOf(texts: readonly string[], { 'x-kind': kind }: SchemaNode): st
 function namesInHostsLine(line: string): NamedValue[] {
   const [first = '', ...names] = line.split(/\s+/);
   const address = parseIpAddress(first);
-  return address !== undefined && names.every(name => /^[\w.-]+$/.test(name) && parseIpAddress(name) === undefined)
-    ? names.map(name => [name, address])
-    : [];
+  if (address === undefined) return [];
+
+  const hasOnlyNames = names.every(name => /^[\w.-]+$/.test(name) && parseIpAddress(name) === undefined);
+  return hasOnlyNames ? names.map(name => [name, address]) : [];
 }
 
 /** Reads `NAME=value` as Compose lists it, `some_name value`, or a statement that sets one setting or variable. */
 function assignmentIn(line: string): NamedValue[] {
   const [, setting, statement] = /^(?:ADMIN SET FRONTEND CONFIG *\((.*)\)|SET (?:GLOBAL )?(.*?));?$/i.exec(line) ?? [];
-  const [, , name, written = ''] =
-    /^(["']?)([\w.]+)\1(?: *= *|(?<=_\w+)[: ](?=[^\s=]+$))(.*)$/.exec((setting ?? statement ?? line).trim()) ?? [];
+  const assignment = (setting ?? statement ?? line).trim();
+  const [, , name, written = ''] = /^(["']?)([\w.]+)\1(?: *= *|(?<=_\w+)[: ](?=[^\s=]+$))(.*)$/.exec(assignment) ?? [];
+
   // A second assignment must not become a part of the first value.
   if (name === undefined || /[\s,;][^\s,;=-][^\s,;=]* *=/.test(written)) return [];
   return [[name, /^(["'])(.*)\1;?$/.exec(written)?.[2] ?? written]];
 }
 
 /** Joins the items of a list into one quoted string, for a key that wants several values in a single string. */
-function joined(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+function suggestJoinedText(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
   if (kind !== 'options' && kind !== 'cpuset' && kind !== 'servers') return undefined;
+
   const text = texts.join(kind === 'options' ? ' ' : ',');
   return secretProperties(text).length === 0 ? JSON.stringify(text) : undefined;
 }
@@ -124,7 +138,7 @@ export function guessFeRole(text: string): string | undefined {
 }
 
 /** Returns the list that the user meant with a single entry that lacks its dash. */
-const listOf = (node: MapNode): string | undefined =>
+const suggestOneEntryList = (node: MapNode): string | undefined =>
   node.entries.has('address') || node.entries.has('path') ? `[${previewValue(node)}]` : undefined;
 
 /**
@@ -137,6 +151,7 @@ export function suggestServerKeys(text: string, hostKey: string): string | undef
     /^(?:ssh:\/\/)?(?:([\w.-]+)@)?(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?\/?$/i.exec(text) ?? [];
   const host = plain ?? bracketed;
   if (host === undefined) return undefined;
+
   const keys = [`${hostKey}: ${host}`, ...(port ? [`port: ${port}`] : []), ...(user ? [`user: ${user}`] : [])];
   return keys.join(', ');
 }

@@ -9,14 +9,15 @@ import { clusterYamlValidator } from './cluster-validators.ts';
 import { childKeyPath, type SchemaNode, schemaKeyAt, schemaTypes } from './keys.ts';
 import { suggestServerKeys, suggestValue } from './suggestions.ts';
 
-let compiled: ValidateFunction | undefined;
+let validator: ValidateFunction | undefined;
 
 /** Checks the file against the schema. Returns a finding for each violation, at its place in the file. */
 export function validateAgainstSchema(root: YamlNode): ClusterYamlFinding[] {
-  compiled ??= clusterYamlValidator();
-  if (compiled(toPlainData(root))) return [];
+  validator ??= clusterYamlValidator();
+  if (validator(toPlainData(root))) return [];
+
   // The cast is safe, because the schema has no keywords of its own that could fail.
-  const errors = (compiled.errors ?? []) as DefinedError[];
+  const errors = (validator.errors ?? []) as DefinedError[];
   // A value of the wrong type also fails `enum`, so report only the type.
   const mistyped = new Set(errors.filter(({ keyword }) => keyword === 'type').map(({ instancePath }) => instancePath));
   return errors
@@ -43,42 +44,43 @@ function explainSchemaError(error: DefinedError, root: YamlNode): ClusterYamlFin
   const place = locate(error, root);
   switch (error.keyword) {
     case 'additionalProperties':
-      return unknownKey(place, error.params.additionalProperty);
+      return unknownKeyError(place, error.params.additionalProperty);
     case 'required':
-      return missingKey(place, error.params.missingProperty);
+      return missingKeyError(place, error.params.missingProperty);
     case 'type':
-      return wrongType(place);
+      return wrongTypeError(place);
     case 'enum':
-      return unknownValue(place);
+      return unknownValueError(place);
     case 'pattern':
       return finding(
         'E_FORMAT',
         place,
-        place.schema.patternErrorMessage ?? `\`${shown(place.node)}\` has the wrong form.`,
+        place.schema.patternErrorMessage ?? `\`${shortValueText(place.node)}\` has the wrong form.`,
         hintForForm(place),
       );
     case 'minimum':
     case 'maximum':
-      return outOfRange(place);
+      return outOfRangeError(place);
     case 'minItems':
-      return finding('E_VALUE', place, `${capitalize(place.displayName)} is empty.`, example(place));
+      return finding('E_VALUE', place, `${capitalize(place.displayName)} is empty.`, exampleHint(place));
     default:
       return finding(
         'E_VALUE',
         place,
         `${capitalize(place.displayName)} is not valid: ${error.message ?? error.keyword}.`,
-        example(place),
+        exampleHint(place),
       );
   }
 }
 
 function hintForForm(place: ErrorPlace): string {
-  const value = shown(place.node);
+  const value = shortValueText(place.node);
   const [key = ''] = /(ssh_)?host$/.exec(place.keyPath) ?? [];
   const server = key === '' ? undefined : suggestServerKeys(value, key);
   if (server !== undefined) return `Write \`${server}\`.`;
-  const meant = suggestValue(place.node, place.schema);
-  return meant === undefined ? example(place) : `Write \`${meant}\`.`;
+
+  const suggestion = suggestValue(place.node, place.schema);
+  return suggestion === undefined ? exampleHint(place) : `Write \`${suggestion}\`.`;
 }
 
 function locate(error: DefinedError, root: YamlNode): ErrorPlace {
@@ -86,9 +88,11 @@ function locate(error: DefinedError, root: YamlNode): ErrorPlace {
     .split('/')
     .slice(1)
     .map(step => step.replaceAll('~1', '/').replaceAll('~0', '~'));
+
   let node: YamlNode | undefined = root;
   let path = '';
   let name = 'the file';
+
   for (const step of steps) {
     if (node?.kind === 'list') {
       node = listItems(node)[Number(step)];
@@ -100,6 +104,7 @@ function locate(error: DefinedError, root: YamlNode): ErrorPlace {
       path = childKeyPath(path, step);
     }
   }
+
   return { node: node ?? root, displayName: name, keyPath: path, schema: (error.parentSchema ?? {}) as SchemaNode };
 }
 
@@ -107,20 +112,27 @@ function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint:
   return { code, at: place.node.at, message, hint };
 }
 
-function example(place: ErrorPlace): string {
-  const [first] = place.schema.examples ?? [];
+function exampleHint(place: ErrorPlace): string {
+  const [example] = place.schema.examples ?? [];
   if (place.keyPath === '') return REQUIRED_TOP_LEVEL_KEYS_HINT;
-  return first === undefined ? 'Write one value.' : `For example \`${flow(first)}\`.`;
+  return example === undefined ? 'Write one value.' : `For example \`${toFlowYaml(example)}\`.`;
 }
 
-function unknownKey(place: ErrorPlace, key: string): ClusterYamlFinding {
+function unknownKeyError(place: ErrorPlace, key: string): ClusterYamlFinding {
   const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
   const message = `${capitalize(place.displayName)} has no key \`${key}\`.`;
-  if (isPortOfAllFes(place.keyPath, key)) return portOfAllFes(key, at);
+
+  if (isPortOfAllFes(place.keyPath, key)) return fePortAtHostError(key, at);
   if (place.keyPath === 'images' && COMPUTE_NODES.includes(key))
     return { code: 'E_UNKNOWN_KEY', at, message, hint: 'Delete it: compute nodes run the image of BEs, `images.be`.' };
+
   const allowed = Object.keys(place.schema.properties ?? {}).map(name => `\`${name}\``);
-  return { code: 'E_UNKNOWN_KEY', at, message, hint: HINTS.get(key) ?? `Allowed: ${allowed.join(', ')}.` };
+  return {
+    code: 'E_UNKNOWN_KEY',
+    at,
+    message,
+    hint: HINTS_BY_FOREIGN_KEY.get(key) ?? `Allowed: ${allowed.join(', ')}.`,
+  };
 }
 
 const hintFor = (keys: readonly string[], hint: string) => keys.map(key => [key, hint] as const);
@@ -128,7 +140,7 @@ const hintFor = (keys: readonly string[], hint: string) => keys.map(key => [key,
 const COMPUTE_NODES = ['cn', 'cns', 'compute_node', 'compute_nodes'];
 
 /** Keys that people know from other tools, each with what to do instead. */
-const HINTS: ReadonlyMap<string, string> = new Map([
+const HINTS_BY_FOREIGN_KEY: ReadonlyMap<string, string> = new Map([
   ...hintFor(['<<'], 'Merge keys are YAML 1.1: write settings of all hosts under `defaults`.'),
   ...hintFor(COMPUTE_NODES, 'For a compute node, write `cn: true` at its host.'),
   ...hintFor(
@@ -149,9 +161,9 @@ const isPortOfAllFes = (owner: string, key: string): boolean =>
  * belongs.
  */
 export const hasSpecificUnknownKeyHint = (owner: string, key: string): boolean =>
-  HINTS.has(key) || isPortOfAllFes(owner, key);
+  HINTS_BY_FOREIGN_KEY.has(key) || isPortOfAllFes(owner, key);
 
-function portOfAllFes(key: string, at: Span): ClusterYamlFinding {
+function fePortAtHostError(key: string, at: Span): ClusterYamlFinding {
   return {
     code: 'E_PORT_PLACE',
     at,
@@ -160,10 +172,11 @@ function portOfAllFes(key: string, at: Span): ClusterYamlFinding {
   };
 }
 
-function missingKey(place: ErrorPlace, key: string): ClusterYamlFinding {
-  const [first] = schemaKeyAt(childKeyPath(place.keyPath, key))?.examples ?? [];
-  const value = first === undefined ? '…' : flow(first);
+function missingKeyError(place: ErrorPlace, key: string): ClusterYamlFinding {
+  const [example] = schemaKeyAt(childKeyPath(place.keyPath, key))?.examples ?? [];
+  const value = example === undefined ? '…' : toFlowYaml(example);
   const dash = place.keyPath === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
+
   // The example's address is not one of this file's hosts, so the next compile would refuse it.
   const hint =
     key === 'master_host'
@@ -173,15 +186,15 @@ function missingKey(place: ErrorPlace, key: string): ClusterYamlFinding {
 }
 
 /** Writes an example of the schema in YAML's flow style. */
-function flow(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`;
+function toFlowYaml(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(toFlowYaml).join(', ')}]`;
   if (typeof value !== 'object' || value === null) return String(value);
-  return `{ ${Object.entries(value)
-    .map(([key, inner]) => `${key}: ${flow(inner)}`)
-    .join(', ')} }`;
+
+  const entries = Object.entries(value).map(([key, inner]) => `${key}: ${toFlowYaml(inner)}`);
+  return `{ ${entries.join(', ')} }`;
 }
 
-const typeNames: Readonly<Record<string, string>> = {
+const TYPE_NAMES: Readonly<Record<string, string>> = {
   string: 'text',
   integer: 'a whole number',
   number: 'a number',
@@ -190,33 +203,27 @@ const typeNames: Readonly<Record<string, string>> = {
   array: 'a list',
 };
 
-function wrongType(place: ErrorPlace): ClusterYamlFinding {
-  const types = schemaTypes(place.schema);
-  const { patternErrorMessage } = place.schema;
-  const wanted =
-    place.schema['x-kind'] === 'seconds'
-      ? 'whole seconds, or a time with units such as `1m30s`'
-      : types.map(type => typeNames[type] ?? type).join(' or ');
-  const { node, displayName } = place;
-  if (node.kind === 'scalar' && node.value === null && place.keyPath.endsWith('[]'))
-    return finding(
-      'E_TYPE',
-      place,
-      `${capitalize(displayName)} has no value.`,
-      'Delete the dash, or write a value after it.',
-    );
+function wrongTypeError(place: ErrorPlace): ClusterYamlFinding {
+  const { node, schema, displayName } = place;
   if (node.kind === 'scalar' && node.value === null)
-    return finding(
-      'E_TYPE',
-      place,
-      `${capitalize(displayName)} has no value.`,
-      place.schema.examples === undefined ? 'Write one, or delete the line.' : example(place),
-    );
+    return finding('E_TYPE', place, `${capitalize(displayName)} has no value.`, hintForMissingValue(place));
+
+  const types = schemaTypes(schema);
+  const expected =
+    schema['x-kind'] === 'seconds'
+      ? 'whole seconds, or a time with units such as `1m30s`'
+      : types.map(type => TYPE_NAMES[type] ?? type).join(' or ');
+
   // For a key like `be`, which takes a mapping or the word `none`, prefer the schema's own message to a list of types.
-  const wide = types.includes('object') && types.length > 1;
-  const own = wide ? patternErrorMessage : mistakeInListText(place);
-  const message = own ?? `${capitalize(displayName)} is ${wanted}, not ${kindOf(node)}.`;
+  const takesMappingOrScalar = types.includes('object') && types.length > 1;
+  const specificMessage = takesMappingOrScalar ? schema.patternErrorMessage : mistakeInListText(place);
+  const message = specificMessage ?? `${capitalize(displayName)} is ${expected}, not ${describeValue(node)}.`;
   return finding('E_TYPE', place, message, hintForType(types, place));
+}
+
+function hintForMissingValue(place: ErrorPlace): string {
+  if (place.keyPath.endsWith('[]')) return 'Delete the dash, or write a value after it.';
+  return place.schema.examples === undefined ? 'Write one, or delete the line.' : exampleHint(place);
 }
 
 /** A list may be written as one text. If that is refused, the cause is in an entry. */
@@ -225,51 +232,54 @@ function mistakeInListText({ node, schema: { items } }: ErrorPlace): string | un
   return /^-\S/.test(node.sourceText) ? 'A space is missing after the dash.' : items.patternErrorMessage;
 }
 
-function kindOf(node: YamlNode): string {
+function describeValue(node: YamlNode): string {
   if (node.kind === 'map') return 'a mapping';
   if (node.kind === 'list') return 'a list';
   // Do not repeat pasted statements or lines: they may hold a secret.
-  if (typeof node.value === 'string') return /[\n"'=]/.test(node.value) ? 'a text' : `the text \`${shown(node)}\``;
+  if (typeof node.value === 'string')
+    return /[\n"'=]/.test(node.value) ? 'a text' : `the text \`${shortValueText(node)}\``;
   return typeof node.value === 'number' ? `the number ${node.sourceText}` : `\`${node.value}\``;
 }
 
 function hintForType(types: readonly string[], place: ErrorPlace): string {
   const { node, schema } = place;
-  const meant = suggestValue(node, schema);
+  const suggestion = suggestValue(node, schema);
   // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
   const key = node.kind !== 'scalar' && schema.enum !== undefined ? `${place.keyPath.split('.').at(-1)}: ` : '';
-  if (meant !== undefined) return `Write \`${key}${meant}\`.`;
+  if (suggestion !== undefined) return `Write \`${key}${suggestion}\`.`;
   if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.sourceText)) return 'Delete it.';
+
   // If the user wrote a number instead of text, show the form of that text: "write text" would not help.
   const form = node.kind === 'scalar' && !types.includes('object') ? schema.patternErrorMessage : undefined;
-  return form === undefined ? example(place) : `${example(place).replace(/\.$/, '')}: ${uncapital(form)}`;
+  return form === undefined ? exampleHint(place) : `${exampleHint(place).replace(/\.$/, '')}: ${uncapitalize(form)}`;
 }
 
-function unknownValue(place: ErrorPlace): ClusterYamlFinding {
+function unknownValueError(place: ErrorPlace): ClusterYamlFinding {
   const allowed = place.schema.enum ?? [];
-  const value = shown(place.node);
-  const near = nearestMatch(value, allowed) ?? suggestValue(place.node, place.schema);
+  const value = shortValueText(place.node);
+  const nearest = nearestMatch(value, allowed) ?? suggestValue(place.node, place.schema);
   const list = allowed.map(name => `\`${name}\``).join(', ');
-  const hint = near === undefined ? `Write one of ${list}.` : `Did you mean \`${near}\`? Allowed: ${list}.`;
+  const hint = nearest === undefined ? `Write one of ${list}.` : `Did you mean \`${nearest}\`? Allowed: ${list}.`;
   return finding('E_VALUE', place, `${capitalize(place.displayName)} cannot be \`${value}\`.`, hint);
 }
 
-function outOfRange(place: ErrorPlace): ClusterYamlFinding {
+function outOfRangeError(place: ErrorPlace): ClusterYamlFinding {
   const { minimum = 0, maximum = 0 } = place.schema;
-  const none = place.keyPath.endsWith('be.count') && shown(place.node) === '0';
+  const isZeroBes = place.keyPath.endsWith('be.count') && shortValueText(place.node) === '0';
+
   return finding(
     'E_RANGE',
     place,
-    `${capitalize(place.displayName)} is ${shown(place.node)}, outside ${minimum} to ${maximum}.`,
-    none ? 'For a machine without a BE, write `be: none`.' : `Write a number from ${minimum} to ${maximum}.`,
+    `${capitalize(place.displayName)} is ${shortValueText(place.node)}, outside ${minimum} to ${maximum}.`,
+    isZeroBes ? 'For a machine without a BE, write `be: none`.' : `Write a number from ${minimum} to ${maximum}.`,
   );
 }
 
-function shown(node: YamlNode): string {
+function shortValueText(node: YamlNode): string {
   if (node.kind !== 'scalar') return node.kind;
   const value = String(node.value);
   return value.length > 60 ? `${value.slice(0, 57)}…` : value;
 }
 
 /** Lowercases the first letter of a text, unless the text begins with an acronym such as `CPUs` or `NUMA`. */
-const uncapital = (text: string): string => text.replace(/^[A-Z](?![A-Z])/, letter => letter.toLowerCase());
+const uncapitalize = (text: string): string => text.replace(/^[A-Z](?![A-Z])/, letter => letter.toLowerCase());
