@@ -14,12 +14,14 @@ const UTF_16_SIGNATURES: readonly (readonly [name: string, RegExp])[] = [
  * @returns the text without its byte order mark; '' if the file is too large
  */
 export function decodeClusterFile(input: string | Uint8Array): { text: string; findings: ClusterYamlFinding[] } {
-  if (input.length > MAX_FILE_BYTES) return { text: '', findings: [tooLarge(input.length)] };
+  if (input.length > MAX_FILE_BYTES) return { text: '', findings: [tooLargeError(input.length)] };
+
   const text = decodeText(input);
   if (typeof input === 'string') return { text, findings: [] };
-  if (encodingOf(input) !== 'utf-8') return { text, findings: [wideEncoding] };
+  if (encodingOf(input) !== 'utf-8') return { text, findings: [UTF_16_WARNING] };
+
   const offset = firstBadByte(input, text);
-  return { text, findings: offset === undefined ? [] : [notUtf8(text, input[offset] ?? 0)] };
+  return { text, findings: offset === undefined ? [] : [notUtf8Error(text, input[offset] ?? 0)] };
 }
 
 /**
@@ -35,7 +37,7 @@ export function decodeText(input: string | Uint8Array): string {
 /** Returns the name of the encoding, for a `TextDecoder`. */
 export function encodingOf(bytes: Uint8Array): string {
   const start = String.fromCharCode(...bytes.subarray(0, 4));
-  return UTF_16_SIGNATURES.find(([, first]) => first.test(start))?.[0] ?? 'utf-8';
+  return UTF_16_SIGNATURES.find(([, signature]) => signature.test(start))?.[0] ?? 'utf-8';
 }
 
 /** Returns the offset of the first byte that is not UTF-8, or undefined. */
@@ -44,12 +46,13 @@ function firstBadByte(bytes: Uint8Array, text: string): number | undefined {
     new TextDecoder('utf-8', { fatal: true }).decode(bytes);
     return undefined;
   } catch {
-    const mark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
-    return mark + new TextEncoder().encode(text.slice(0, Math.max(text.indexOf('\ufffd'), 0))).length;
+    const hasByteOrderMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
+    const validText = text.slice(0, Math.max(text.indexOf('\ufffd'), 0));
+    return (hasByteOrderMark ? 3 : 0) + new TextEncoder().encode(validText).length;
   }
 }
 
-function tooLarge(size: number): ClusterYamlFinding {
+function tooLargeError(size: number): ClusterYamlFinding {
   return {
     code: 'E_FILE_SIZE',
     at: FILE_START,
@@ -58,14 +61,14 @@ function tooLarge(size: number): ClusterYamlFinding {
   };
 }
 
-const wideEncoding: ClusterYamlFinding = {
+const UTF_16_WARNING: ClusterYamlFinding = {
   code: 'W_FILE_ENCODING',
   at: FILE_START,
   message: 'The file is saved as UTF-16, and git and GitHub cannot show changes of such a file.',
   hint: 'Save it as UTF-8; in PowerShell, write it with `Set-Content -Encoding utf8`.',
 };
 
-function notUtf8(text: string, byte: number): ClusterYamlFinding {
+function notUtf8Error(text: string, byte: number): ClusterYamlFinding {
   const start = Math.max(text.indexOf('\ufffd'), 0);
   return {
     code: 'E_FILE_ENCODING',

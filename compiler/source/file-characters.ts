@@ -15,14 +15,14 @@ interface CharacterName {
   readonly asciiReplacement: string;
 }
 
-const blanks: Readonly<Record<string, string>> = {
+const SPACE_NAMES: Readonly<Record<string, string>> = {
   '\u00a0': 'a no-break space',
   '\u2007': 'a figure space',
   '\u202f': 'a narrow no-break space',
   '\u3000': 'an ideographic space',
 };
 
-const invisible: Readonly<Record<string, string>> = {
+const INVISIBLE_CHARACTER_NAMES: Readonly<Record<string, string>> = {
   '\0': 'a NUL',
   '\u0008': 'a backspace',
   '\u000b': 'a vertical tab',
@@ -44,8 +44,8 @@ const invisible: Readonly<Record<string, string>> = {
   '\ufeff': 'a byte order mark in the middle of the file',
 };
 
-/** Each character of `characters` looks like the one at the same position in `meant`. */
-const lookAlikes: readonly (readonly [what: string, characters: string, meant: string])[] = [
+/** Each character of `characters` looks like the one at the same position in `asciiTwins`. */
+const LOOK_ALIKES: readonly (readonly [description: string, characters: string, asciiTwins: string])[] = [
   ['a curly quote', '‘’‚‛′´', "''''''"],
   ['a curly quote', '“”„‟″«»', '"""""""'],
   ['a dash', '‐‑‒–—―−', '-------'],
@@ -71,36 +71,43 @@ export const normalizeToAscii = (text: string): string =>
 
 export function describeCharacter(character: string): CharacterName {
   const code = `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
-  const named = (what: string, asciiReplacement: string): CharacterName => ({
-    name: `${what} (${code})`,
+  const named = (description: string, asciiReplacement: string): CharacterName => ({
+    name: `${description} (${code})`,
     asciiReplacement,
   });
-  const blank = blanks[character] ?? (/\p{Zs}/u.test(character) ? 'a typographic space' : undefined);
-  if (blank !== undefined) return named(blank, ' ');
-  const hidden =
-    invisible[character] ?? (/[\p{C}\p{Zl}\p{Zp}]/u.test(character) ? 'an invisible character' : undefined);
-  if (hidden !== undefined) return named(hidden, '');
-  for (const [what, characters, all] of lookAlikes) {
-    const meant = all.charAt(characters.indexOf(character));
-    if (characters.includes(character)) return named(`${what} that looks like \`${meant}\``, meant);
+
+  const spaceName = SPACE_NAMES[character] ?? (/\p{Zs}/u.test(character) ? 'a typographic space' : undefined);
+  if (spaceName !== undefined) return named(spaceName, ' ');
+
+  const invisibleName =
+    INVISIBLE_CHARACTER_NAMES[character] ??
+    (/[\p{C}\p{Zl}\p{Zp}]/u.test(character) ? 'an invisible character' : undefined);
+  if (invisibleName !== undefined) return named(invisibleName, '');
+
+  for (const [description, characters, asciiTwins] of LOOK_ALIKES) {
+    const twin = asciiTwins.charAt(characters.indexOf(character));
+    if (characters.includes(character)) return named(`${description} that looks like \`${twin}\``, twin);
   }
+
   // Use Unicode normalization (NFKC) to find the plain character for bold letters and for the full-width forms that
   // East Asian input methods type. Skip characters such as `²`, which does not mean 2, and `…`, which marks omitted
   // text.
   const plain = /[\p{No}…‥]/u.test(character) ? character : character.normalize('NFKC');
-  const wide = /[\uff01-\uff5e]/.test(character);
+  const isFullWidth = /[\uff01-\uff5e]/.test(character);
   if (/^[\x21-\x7e]+$/.test(plain))
-    return named(wide ? `a full-width \`${plain}\`` : `a special form of \`${plain}\``, plain);
+    return named(isFullWidth ? `a full-width \`${plain}\`` : `a special form of \`${plain}\``, plain);
   return named(`the character \`${character}\``, '');
 }
 
-// Matches the characters that are forbidden everywhere, even in comments. Bidirectional overrides show a reviewer
-// another text than the compiler reads, and control characters would end up in env and conf files. Tabs, line feeds and
-// `\r` before a line feed are allowed, as in YAML.
-const forbidden = /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
+/**
+ * Matches the characters that are forbidden everywhere, even in comments. Bidirectional overrides show a reviewer
+ * another text than the compiler reads, and control characters would end up in env and conf files. Tabs, line feeds and
+ * `\r` before a line feed are allowed, as in YAML.
+ */
+const FORBIDDEN_CHARACTERS = /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 
 /** Matches non-ASCII and control characters, which no key or value of cluster.yaml needs. */
-const foreign = /[^\t-\r -~]/gu;
+const FOREIGN_CHARACTERS = /[^\t-\r -~]/gu;
 
 /** Keys whose entries embed files for other programs. */
 export const EMBEDDED_FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
@@ -113,24 +120,31 @@ export const SQL_NAME_KEYS: readonly string[] = ['databases', 'scratch_tables'];
  * may be in any language.
  */
 export function checkFileCharacters(text: string): ClusterYamlFinding[] {
-  const anywhere = matches(text, forbidden, 0);
-  const found = anywhere.length > 0 ? anywhere : untilError(text, findNonAsciiCharacters(text));
+  const forbidden = findCharacters(text, FORBIDDEN_CHARACTERS, 0);
+  const hasForbidden = forbidden.length > 0;
+  const refused = hasForbidden ? forbidden : untilSyntaxError(text, findNonAsciiCharacters(text));
+  const variables = hasForbidden || refused.length === 0 ? [] : locateEnvVariableValues(text);
+
   // Describe similar characters with the name of the first one, so that their messages are equal and get merged later.
-  const kinds = new Map<string, CharacterName>();
-  const variables = anywhere.length > 0 || found.length === 0 ? [] : locateEnvVariableValues(text);
-  const findings = found.map(({ character, at }) => {
+  const firstNameByKind = new Map<string, CharacterName>();
+  const findings = refused.map(({ character, at }) => {
     const name = describeCharacter(character);
-    const variable = variables.find(({ start, end }) => start <= at.start && at.start < end);
-    if (name.asciiReplacement === '' && VISIBLE.test(character))
-      return variable === undefined ? meaningful(text, at) : needsEscapes(text, variable);
-    if (name.asciiReplacement !== '' && variable !== undefined) return inVariable(character, name, at);
+    const hasAsciiTwin = name.asciiReplacement !== '';
+    const variable = variables.find(span => beginsWithin(at, span));
+    if (!hasAsciiTwin && VISIBLE.test(character))
+      return variable === undefined ? meaningfulCharacterError(text, at) : needsEscapesError(text, variable);
+    if (hasAsciiTwin && variable !== undefined) return lookAlikeInVariableError(character, name, at);
+
     const kind = /^\w/.test(name.asciiReplacement) ? 'letters' : name.asciiReplacement || name.name;
-    const first = kinds.get(kind) ?? name;
-    kinds.set(kind, first);
-    return refuse(first, at);
+    const firstName = firstNameByKind.get(kind) ?? name;
+    firstNameByKind.set(kind, firstName);
+    return characterError(firstName, at);
   });
+
   return uniqueBy(findings, ({ at }) => at.start);
 }
+
+const beginsWithin = (inner: Span, { start, end }: Span): boolean => start <= inner.start && inner.start < end;
 
 /** A character outside printable ASCII, and its place. */
 export interface NonAsciiCharacter {
@@ -143,33 +157,36 @@ export interface NonAsciiCharacter {
 /** Returns the non-ASCII characters outside comments, embedded files and names of databases, in the order of the file. */
 export function findNonAsciiCharacters(text: string): NonAsciiCharacter[] {
   // Skip the slow tokenizing for a file that is all ASCII, as most are.
-  const outside = text.search(foreign) < 0 ? [] : outsideOfComments(text);
-  if (outside.length === 0) return [];
-  const names = locateDatabaseNames(text);
-  return outsideOfFiles(text, outside).filter(
-    one => !(names.some(({ start, end }) => start <= one.at.start && one.at.start < end) && isOwnLetter(one, text)),
-  );
+  const characters = text.search(FOREIGN_CHARACTERS) < 0 ? [] : findOutsideOfComments(text);
+  if (characters.length === 0) return [];
+
+  const databaseNames = locateDatabaseNames(text);
+  const isLetterOfDatabaseName = (character: NonAsciiCharacter): boolean =>
+    databaseNames.some(span => beginsWithin(character.at, span)) && isOwnLetter(character, text);
+  return outsideOfFiles(text, characters).filter(character => !isLetterOfDatabaseName(character));
 }
 
 function locateDatabaseNames(text: string): Span[] {
-  const found: Span[] = [];
-  if (!SQL_NAME_KEYS.some(key => text.includes(key))) return found;
+  const spans: Span[] = [];
+  if (!SQL_NAME_KEYS.some(key => text.includes(key))) return spans;
+
   visit(parseDocument(text, { uniqueKeys: false, resolveKnownTags: false }), {
     Pair(_, { key, value }) {
       const [start, end] = isNode(value) ? (value.range ?? [0, 0]) : [0, 0];
-      if (isScalar(key) && SQL_NAME_KEYS.includes(String(key.value))) found.push({ start, end });
+      if (isScalar(key) && SQL_NAME_KEYS.includes(String(key.value))) spans.push({ start, end });
     },
   });
-  return found;
+  return spans;
 }
 
 /** Whether a character is a letter of its own language. A Cyrillic `а` is none in a word of Latin letters. */
 function isOwnLetter({ character, at }: NonAsciiCharacter, text: string): boolean {
   if (!/[\p{L}\p{M}\p{Nd}]/u.test(character)) return false;
   if (describeCharacter(character).asciiReplacement === '') return true;
+
   const before = /\p{L}*$/u.exec(text.slice(Math.max(at.start - NEARBY, 0), at.start));
-  const behind = /^\p{L}*/u.exec(text.slice(at.start, at.start + NEARBY));
-  return /[\p{Script=Cyrillic}\p{Script=Greek}]/u.test(character) && !/[a-z]/i.test(`${before}${behind}`);
+  const after = /^\p{L}*/u.exec(text.slice(at.start, at.start + NEARBY));
+  return /[\p{Script=Cyrillic}\p{Script=Greek}]/u.test(character) && !/[a-z]/i.test(`${before}${after}`);
 }
 
 /** How many characters around a place are read for its word or its key. One line may list all machines. */
@@ -179,14 +196,16 @@ const NEARBY = 100;
  * Drops the characters that were found after the line of the first YAML syntax error, because embedded files, which may
  * hold them, cannot be recognised there. The user sees the syntax error first.
  */
-function untilError(text: string, found: readonly NonAsciiCharacter[]): readonly NonAsciiCharacter[] {
-  const [error] = found.length === 0 ? [] : parseDocument(text, { uniqueKeys: false, prettyErrors: false }).errors;
+function untilSyntaxError(text: string, characters: readonly NonAsciiCharacter[]): readonly NonAsciiCharacter[] {
+  if (characters.length === 0) return characters;
+
+  const [error] = parseDocument(text, { uniqueKeys: false, prettyErrors: false }).errors;
   const lineEnd = error === undefined ? -1 : text.indexOf('\n', error.pos[0]);
-  return lineEnd < 0 ? found : found.filter(({ at }) => at.start < lineEnd);
+  return lineEnd < 0 ? characters : characters.filter(({ at }) => at.start < lineEnd);
 }
 
-function matches(text: string, wanted: RegExp, offset: number): NonAsciiCharacter[] {
-  return [...text.matchAll(wanted)].map(match => {
+function findCharacters(text: string, pattern: RegExp, offset: number): NonAsciiCharacter[] {
+  return [...text.matchAll(pattern)].map(match => {
     const start = offset + match.index;
     return { character: match[0], at: { start, end: start + match[0].length } };
   });
@@ -194,14 +213,14 @@ function matches(text: string, wanted: RegExp, offset: number): NonAsciiCharacte
 
 /**
  * Drops the characters that are inside files embedded in cluster.yaml.
- * @param found in the order of the file
+ * @param characters in the order of the file
  */
-function outsideOfFiles(text: string, found: readonly NonAsciiCharacter[]): NonAsciiCharacter[] {
-  const free = locateInlineFileContents(text);
-  let next = 0;
-  return found.filter(({ at }) => {
-    while ((free[next]?.end ?? Number.POSITIVE_INFINITY) <= at.start) next += 1;
-    return at.start < (free[next]?.start ?? Number.POSITIVE_INFINITY);
+function outsideOfFiles(text: string, characters: readonly NonAsciiCharacter[]): NonAsciiCharacter[] {
+  const files = locateInlineFileContents(text);
+  let nextFile = 0;
+  return characters.filter(({ at }) => {
+    while ((files[nextFile]?.end ?? Number.POSITIVE_INFINITY) <= at.start) nextFile += 1;
+    return at.start < (files[nextFile]?.start ?? Number.POSITIVE_INFINITY);
   });
 }
 
@@ -215,46 +234,53 @@ export const locateEnvVariableValues = (text: string): Span[] =>
   );
 
 function valuesBelow(keys: readonly string[], text: string): Span[] {
-  const found: Span[] = [];
-  if (!keys.some(key => text.includes(key))) return found;
+  const spans: Span[] = [];
+  if (!keys.some(key => text.includes(key))) return spans;
+
   visit(parseDocument(text, { uniqueKeys: false, resolveKnownTags: false }), {
     Pair(_, { key, value }) {
       if (!isScalar(key) || !keys.includes(String(key.value)) || !isMap(value)) return;
       for (const { value: entry } of value.items) {
         const [start, end] = isScalar(entry) ? (entry.range ?? [0, 0]) : [0, 0];
-        found.push({ start, end });
+        spans.push({ start, end });
       }
     },
   });
-  return found;
+  return spans;
 }
 
-function outsideOfComments(text: string): NonAsciiCharacter[] {
-  const found: NonAsciiCharacter[] = [];
+function findOutsideOfComments(text: string): NonAsciiCharacter[] {
+  const characters: NonAsciiCharacter[] = [];
   for (const { token, offset, inScalar } of yamlTokens(text)) {
+    const isCommentOrAnchor = !inScalar && /^[#&*]/.test(token);
+    if (isCommentOrAnchor) continue;
+
     // If the closing quote is missing, it is probably one of the look-alikes, so the token does not count as quoted.
     const isQuoted = /^(["']).*\1$/s.test(token);
-    if (inScalar || !/^[#&*]/.test(token))
-      found.push(...matches(token, foreign, offset).map(one => (isQuoted ? { ...one, isQuoted } : one)));
+    const inToken = findCharacters(token, FOREIGN_CHARACTERS, offset);
+    characters.push(...inToken.map(character => (isQuoted ? { ...character, isQuoted } : character)));
   }
-  return found;
+
+  return characters;
 }
 
 /**
  * Describes the character to type, for a hint. For a colon it also asks for a blank, which YAML needs and which input
  * methods do not add after a full-width colon.
  */
-const typed = (meant: string): string =>
-  meant === ' ' ? 'an ordinary space' : `\`${meant}\`${meant === ':' ? ' and a space' : ''}`;
+function describeKeystrokes(ascii: string): string {
+  if (ascii === ' ') return 'an ordinary space';
+  return `\`${ascii}\`${ascii === ':' ? ' and a space' : ''}`;
+}
 
-const refuse = ({ name, asciiReplacement }: CharacterName, at: Span): ClusterYamlFinding => ({
+const characterError = ({ name, asciiReplacement }: CharacterName, at: Span): ClusterYamlFinding => ({
   code: 'E_FILE_CHARACTER',
   at,
   message: `This is ${name}, which cluster.yaml may not contain here.`,
   hint:
     asciiReplacement === ''
       ? 'Delete it, or type the line again.'
-      : `Type ${typed(asciiReplacement)} in its place, or the line again.`,
+      : `Type ${describeKeystrokes(asciiReplacement)} in its place, or the line again.`,
 });
 
 const VISIBLE = /[\p{L}\p{N}\p{P}\p{S}]/u;
@@ -265,25 +291,34 @@ const CHINESE_TIME_UNITS = { 毫秒: 'ms', 秒钟: 's', 秒: 's', 分钟: 'm', �
  * Reports the value around a character that has a meaning and no twin in ASCII. No hint may say to delete it: `10分钟`
  * would become ten seconds.
  */
-function meaningful(text: string, at: Span): ClusterYamlFinding {
+function meaningfulCharacterError(text: string, at: Span): ClusterYamlFinding {
   const before = text.slice(Math.max(at.start - NEARBY, 0), at.start);
   const [, key, head = ''] = /(?:([\w.]+): +)?([^\s,:[{][^\n,:[{]*)?$/.exec(before) ?? [];
   const [tail = ''] = /^[^\n,#\]}]*/.exec(text.slice(at.start, at.start + NEARBY)) ?? [];
   const value = `${head}${tail}`.trimEnd();
-  const latin = Object.entries(CHINESE_TIME_UNITS).reduce((one, [unit, sign]) => one.replaceAll(unit, sign), value);
-  const known = schemaKeys().find(({ name }) => name === key);
-  const takesTime = known === undefined ? key !== undefined : known.kind === 'seconds' || known.kind === 'period';
-  const start = at.start - head.length;
-  const whole = takesTime && parseDurationMs(latin) !== undefined;
+
+  const asciiValue = Object.entries(CHINESE_TIME_UNITS).reduce(
+    (replaced, [unit, sign]) => replaced.replaceAll(unit, sign),
+    value,
+  );
+  const schemaKey = schemaKeys().find(({ name }) => name === key);
+  const takesTime =
+    schemaKey === undefined ? key !== undefined : schemaKey.kind === 'seconds' || schemaKey.kind === 'period';
+  if (takesTime && parseDurationMs(asciiValue) !== undefined) {
+    const start = at.start - head.length;
+    return {
+      code: 'E_FILE_CHARACTER',
+      at: { start, end: start + value.length },
+      message: `\`${value}\` has a unit outside ASCII, which cluster.yaml may not contain here.`,
+      hint: `Write \`${asciiValue}\`.`,
+    };
+  }
+
   return {
     code: 'E_FILE_CHARACTER',
-    at: whole ? { start, end: start + value.length } : at,
-    message: whole
-      ? `\`${value}\` has a unit outside ASCII, which cluster.yaml may not contain here.`
-      : `This is ${describeCharacter(text.slice(at.start, at.end)).name}, which cluster.yaml may not contain here.`,
-    hint: whole
-      ? `Write \`${latin}\`.`
-      : 'Write this in ASCII. Only comments, files and names of databases may be in any language.',
+    at,
+    message: `This is ${describeCharacter(text.slice(at.start, at.end)).name}, which cluster.yaml may not contain here.`,
+    hint: 'Write this in ASCII. Only comments, files and names of databases may be in any language.',
   };
 }
 
@@ -291,17 +326,20 @@ function meaningful(text: string, at: Span): ClusterYamlFinding {
  * Reports a look-alike character in an environment variable. The program that reads the variable may need this very
  * character or its ASCII twin, so the user must choose.
  */
-const inVariable = (character: string, name: CharacterName, at: Span): ClusterYamlFinding => ({
-  ...refuse(name, at),
-  hint: `Type ${typed(name.asciiReplacement)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,
+const lookAlikeInVariableError = (character: string, name: CharacterName, at: Span): ClusterYamlFinding => ({
+  ...characterError(name, at),
+  hint: `Type ${describeKeystrokes(name.asciiReplacement)} in its place. To keep it, write \`${unicodeEscape(character)}\` between double quotes.`,
 });
 
 /** Reports all such characters of one environment variable together. The value may be secret, so it is not repeated. */
-function needsEscapes(text: string, value: Span): ClusterYamlFinding {
-  const characters = new Set(text.slice(value.start, Math.min(value.end, value.start + NEARBY)).match(foreign));
+function needsEscapesError(text: string, value: Span): ClusterYamlFinding {
+  const characters = new Set(
+    text.slice(value.start, Math.min(value.end, value.start + NEARBY)).match(FOREIGN_CHARACTERS),
+  );
   const escapes = [...characters]
     .filter(character => VISIBLE.test(character))
-    .map(character => `\`${escaped(character)}\` for \`${character}\``);
+    .map(character => `\`${unicodeEscape(character)}\` for \`${character}\``);
+
   return {
     code: 'E_FILE_CHARACTER',
     at: value,
@@ -310,5 +348,5 @@ function needsEscapes(text: string, value: Span): ClusterYamlFinding {
   };
 }
 
-const escaped = (character: string): string =>
+const unicodeEscape = (character: string): string =>
   character.replaceAll(/./gs, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

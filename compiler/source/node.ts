@@ -28,25 +28,27 @@ export interface TextEdit {
 /** Returns the text with all edits. Several insertions at one place keep their order. */
 export function applyEdits(text: string, edits: readonly TextEdit[]): string {
   const parts: string[] = [];
-  let at = 0;
+  let offset = 0;
+
   for (const { from, to, text: inserted } of edits.toSorted((a, b) => a.from - b.from)) {
-    parts.push(text.slice(at, from), inserted);
-    at = to;
+    parts.push(text.slice(offset, from), inserted);
+    offset = to;
   }
-  return [...parts, text.slice(at)].join('');
+
+  return [...parts, text.slice(offset)].join('');
 }
 
-/** Returns the edit with `moved` applied to its offsets. */
-export function mapEditOffsets({ from, to, text }: TextEdit, moved: (at: Span) => Span): TextEdit {
-  const { start, end } = moved({ start: from, end: to });
+/** Returns the edit with `mapSpan` applied to its offsets. */
+export function mapEditOffsets({ from, to, text }: TextEdit, mapSpan: (span: Span) => Span): TextEdit {
+  const { start, end } = mapSpan({ start: from, end: to });
   return { from: start, to: end, text };
 }
 
 /** Merges two lists of edits in the order of the text, and drops each of `edits` that begins inside one of `larger`. */
-export const mergeEditsDroppingOverlaps = (edits: readonly TextEdit[], larger: readonly TextEdit[]): TextEdit[] =>
-  [...larger, ...edits.filter(one => !larger.some(({ from, to }) => from <= one.from && one.from < to))].toSorted(
-    (a, b) => a.from - b.from,
-  );
+export function mergeEditsDroppingOverlaps(edits: readonly TextEdit[], larger: readonly TextEdit[]): TextEdit[] {
+  const isCovered = (edit: TextEdit): boolean => larger.some(({ from, to }) => from <= edit.from && edit.from < to);
+  return [...larger, ...edits.filter(edit => !isCovered(edit))].toSorted((a, b) => a.from - b.from);
+}
 
 /**
  * cluster.yaml as plain data, in which every key and value knows its place. Aliases are resolved, and tags are refused.
@@ -115,11 +117,11 @@ export function textValue(node: YamlNode | undefined): Located<string> | undefin
  */
 export function integerValue(node: YamlNode | undefined): Located<number> | undefined {
   if (node?.kind !== 'scalar') return undefined;
+
   const value =
     typeof node.value === 'string' && /^\d[\d_]*$/.test(node.value) ? node.value.replaceAll('_', '') : node.value;
-  return Number.isSafeInteger(Number(value)) && value !== null && typeof value !== 'boolean' && value !== ''
-    ? { value: Number(value), at: node.at }
-    : undefined;
+  const isInteger = value !== null && typeof value !== 'boolean' && value !== '' && Number.isSafeInteger(Number(value));
+  return isInteger ? { value: Number(value), at: node.at } : undefined;
 }
 
 export function booleanValue(node: YamlNode | undefined): Located<boolean> | undefined {
@@ -130,6 +132,7 @@ export function booleanValue(node: YamlNode | undefined): Located<boolean> | und
 export function toPlainData(node: YamlNode): unknown {
   if (node.kind === 'scalar') return node.value;
   if (node.kind === 'list') return node.items.map(toPlainData);
+
   // Without a prototype, a key `__proto__` in the file stays a key.
   const object: Record<string, unknown> = Object.create(null);
   for (const [key, entry] of node.entries) object[key] = toPlainData(entry.value);

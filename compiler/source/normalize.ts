@@ -28,22 +28,30 @@ export interface NormalizedSource {
 export function normalizeSource(written: string): NormalizedSource {
   // Remove all byte order marks. Concatenating files leaves them in the middle, where editors do not show them.
   const marks = [...written.matchAll(/\ufeff/g)].map(({ index }) => ({ from: index, to: index + 1, text: '' }));
-  let meant = applyCharacterEdits(written, marks);
+  let source = applyCharacterEdits(written, marks);
+
   // Three passes, because comments and embedded files can be recognised only after the text before them is repaired.
   for (const read of [readBlank, readSign, readLetter]) {
-    const found = findNonAsciiCharacters(meant.text).flatMap((one): TextEdit[] => {
-      const text = read(one, meant.text);
-      const { start } = meant.toOriginalSpan(one.at);
-      return text === undefined ? [] : [{ from: start, to: start + one.character.length, text }];
-    });
-    if (found.length > 0) meant = applyCharacterEdits(written, [...meant.replacements, ...found]);
+    const edits = characterEdits(source, read);
+    if (edits.length > 0) source = applyCharacterEdits(written, [...source.replacements, ...edits]);
   }
-  const pasted = pastedConfEdits(meant.text).map(one => mapEditOffsets(one, meant.toOriginalSpan));
-  // The edits for a pasted conf file replace any character edit that they overlap, such as a no-break space beside `=`.
-  if (pasted.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.replacements, pasted));
-  const quotes = quoteFlowValues(meant.text).map(one => mapEditOffsets(one, meant.toOriginalSpan));
-  if (quotes.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.replacements, quotes));
-  return meant.replacements.length === 0 ? meant : sparingUserTexts(written, meant);
+
+  // These edits replace any character edit that they overlap, such as a no-break space beside `=`.
+  for (const findEdits of [pastedConfEdits, quoteFlowValues]) {
+    const edits = findEdits(source.text).map(edit => mapEditOffsets(edit, source.toOriginalSpan));
+    if (edits.length > 0) source = applyCharacterEdits(written, mergeEditsDroppingOverlaps(source.replacements, edits));
+  }
+
+  return source.replacements.length === 0 ? source : sparingUserTexts(written, source);
+}
+
+/** Returns an edit of the original file for each non-ASCII character that `read` replaces. */
+function characterEdits(source: NormalizedSource, read: CharacterReader): TextEdit[] {
+  return findNonAsciiCharacters(source.text).flatMap((nonAscii): TextEdit[] => {
+    const text = read(nonAscii, source.text);
+    const { start } = source.toOriginalSpan(nonAscii.at);
+    return text === undefined ? [] : [{ from: start, to: start + nonAscii.character.length, text }];
+  });
 }
 
 /**
@@ -69,20 +77,23 @@ function sparingUserTexts(written: string, { text, replacements, toOriginalSpan 
   const files = locateInlineFileContents(text).map(toOriginalSpan);
   const isInFile = ({ from }: TextEdit): boolean => files.some(({ start, end }) => start <= from && from < end);
   const isIndent = ({ from, to }: TextEdit): boolean => lineBefore(written, { start: from, end: to }).trim() === '';
+
   const variables = locateEnvVariableValues(text).map(toOriginalSpan);
-  const changesVariable = ({ from, to, text: put }: TextEdit): boolean =>
-    to > from && put !== '' && variables.some(({ start, end }) => start <= from && to <= end);
-  const wanted = replacements.filter(one =>
-    isInFile(one) ? isIndent(one) && one.text.trim() === '' : !changesVariable(one),
+  const changesVariable = ({ from, to, text: inserted }: TextEdit): boolean =>
+    to > from && inserted !== '' && variables.some(({ start, end }) => start <= from && to <= end);
+
+  const kept = replacements.filter(edit =>
+    isInFile(edit) ? isIndent(edit) && edit.text.trim() === '' : !changesVariable(edit),
   );
-  return wanted.length === replacements.length
+  return kept.length === replacements.length
     ? { text, replacements, toOriginalSpan }
-    : applyCharacterEdits(written, wanted);
+    : applyCharacterEdits(written, kept);
 }
 
-function applyCharacterEdits(written: string, found: readonly TextEdit[]): NormalizedSource {
-  if (found.length === 0) return { text: written, replacements: found, toOriginalSpan: at => at };
-  const replacements = found.toSorted((a, b) => a.from - b.from);
+function applyCharacterEdits(written: string, edits: readonly TextEdit[]): NormalizedSource {
+  if (edits.length === 0) return { text: written, replacements: edits, toOriginalSpan: span => span };
+
+  const replacements = edits.toSorted((a, b) => a.from - b.from);
   const origins = originsOf(written, replacements);
   const toOriginalSpan = ({ start, end }: Span): Span => ({ start: origins[start] ?? start, end: origins[end] ?? end });
   return { text: applyEdits(written, replacements), replacements, toOriginalSpan };
@@ -91,17 +102,19 @@ function applyCharacterEdits(written: string, found: readonly TextEdit[]): Norma
 /** Returns for each offset of the edited text, and for its end, the offset in the text as it was written. */
 function originsOf(written: string, edits: readonly TextEdit[]): number[] {
   const origins: number[] = [];
-  let at = 0;
+
+  let offset = 0;
   for (const { from, to, text } of edits) {
-    while (at < from) origins.push(at++);
+    while (offset < from) origins.push(offset++);
     for (let added = 0; added < text.length; added += 1) origins.push(from);
-    at = to;
+    offset = to;
   }
-  while (at <= written.length) origins.push(at++);
+
+  while (offset <= written.length) origins.push(offset++);
   return origins;
 }
 
-type CharacterReader = (found: NonAsciiCharacter, text: string) => string | undefined;
+type CharacterReader = (nonAscii: NonAsciiCharacter, text: string) => string | undefined;
 
 const readBlank: CharacterReader = ({ character, at }, text) => {
   if (character.replace(ZERO_WIDTH_CHARACTERS, '') === '') return '';
@@ -130,6 +143,7 @@ function lineBefore(text: string, { start }: Span): string {
 const readSign: CharacterReader = ({ character, at }, text) => {
   const before = lineBefore(text, at);
   if (character === '＃') return /(^|\s)$/.test(before) ? '#' : undefined;
+
   const isKey = /(^[\s\p{Pd}•‣◦▪●∙]*|[{,，｛]\s*)["'“”]?[\w./-]+["'“”]?\s*$/u.test(before);
   const isPort = /\d$/.test(before) && /\d/.test(text.charAt(at.end));
   return character === '：' && isKey && !isPort ? withBlank(':', text, at) : undefined;
@@ -142,6 +156,7 @@ const readLetter: CharacterReader = ({ character, at, isQuoted }, text) => {
   const { asciiReplacement } = describeCharacter(character);
   // Leave a look-alike quote or backslash inside a quoted value alone: its ASCII form would end or alter the value.
   if (asciiReplacement === '' || (isQuoted && /["'\\]/.test(asciiReplacement))) return undefined;
+
   const isDash =
     asciiReplacement === '-' && lineBefore(text, at).trim() === '' && /[^\p{Pd}−]/u.test(text.charAt(at.end));
   return isDash ? withBlank(asciiReplacement, text, at) : asciiReplacement;
@@ -167,12 +182,15 @@ const CONF_ASSIGNMENT = new RegExp(
 function pastedConfEdits(text: string): TextEdit[] {
   const edits: TextEdit[] = [];
   let block: { readonly keyColumn: number; entryColumn?: number; isPastedConfLine?: boolean } | null = null;
-  let next = 0;
+  let nextLineStart = 0;
+
   for (const line of text.split('\n')) {
-    const start = next;
-    next += line.length + 1;
+    const start = nextLineStart;
+    nextLineStart += line.length + 1;
+
     const column = line.search(/\S/);
     if (column < 0 || line.charAt(column) === '#') continue;
+
     if (block !== null && column > block.keyColumn) {
       block.entryColumn ??= column;
       if (column === block.entryColumn) block.isPastedConfLine = confLineEdits(line, start).length > 0;
@@ -182,11 +200,13 @@ function pastedConfEdits(text: string): TextEdit[] {
       edits.push(...confLineEdits(line, start));
       continue;
     }
-    const [head, before = '', sign] = CONF_BLOCK_HEAD.exec(line) ?? [];
-    block = head === undefined ? null : { keyColumn: before.length };
+
+    const [head, keyPrefix = '', sign] = CONF_BLOCK_HEAD.exec(line) ?? [];
+    block = head === undefined ? null : { keyColumn: keyPrefix.length };
     if (head !== undefined && sign !== undefined)
       edits.push({ from: start + head.length - sign.length, to: start + head.length, text: '' });
   }
+
   return edits;
 }
 
@@ -194,19 +214,23 @@ function confLineEdits(line: string, start: number): TextEdit[] {
   // Skip lines over 4096 characters: no conf line is that long, and the pattern is slow on a megabyte of blanks.
   const [, key, sign = '', value = ''] = line.length > 4096 ? [] : (CONF_ASSIGNMENT.exec(line) ?? []);
   if (key === undefined) return [];
+
   const from = start + key.length + sign.length;
   const colon = { from: start + key.length, to: from, text: value === '' ? ':' : ': ' };
-  const { 0: word = '', index: begin = 0 } = ASSIGNING_WORDS.exec(key) ?? {};
-  const signs = [
-    ...(word === '' ? [] : [{ from: start + begin, to: start + begin + word.length, text: '' }]),
-    colon,
-    ...(/^(["']).*\1[,;]$/.test(value) ? [{ from: from + value.length - 1, to: from + value.length, text: '' }] : []),
-  ];
-  if (value === '' || /^["'#]/.test(value) || needsNoQuotes(value)) return signs;
+  const { 0: assigningWords = '', index: wordsOffset = 0 } = ASSIGNING_WORDS.exec(key) ?? {};
+  const hasTrailingSeparator = /^(["']).*\1[,;]$/.test(value);
+
+  const edits: TextEdit[] = [];
+  if (assigningWords !== '')
+    edits.push({ from: start + wordsOffset, to: start + wordsOffset + assigningWords.length, text: '' });
+  edits.push(colon);
+  if (hasTrailingSeparator) edits.push({ from: from + value.length - 1, to: from + value.length, text: '' });
+  if (value === '' || /^["'#]/.test(value) || needsNoQuotes(value)) return edits;
+
   // Insert quotes around the value instead of replacing it, because the compiler prints replaced text and the value may
   // be a secret.
-  const quotes = [0, ...[...value.matchAll(/'/g)].map(({ index }) => index), value.length];
-  return [...signs, ...quotes.map(at => ({ from: from + at, to: from + at, text: "'" }))];
+  const quoteOffsets = [0, ...[...value.matchAll(/'/g)].map(({ index }) => index), value.length];
+  return [...edits, ...quoteOffsets.map(offset => ({ from: from + offset, to: from + offset, text: "'" }))];
 }
 
 /** Whether YAML reads the unquoted value as a string, number or boolean. The compiler keeps the text of all three. */
@@ -227,6 +251,7 @@ function quoteFlowValues(text: string): TextEdit[] {
   const values = new Map([...text.matchAll(SPLIT_IN_FLOW_STYLE)].map(({ 0: value, index }) => [index, value]));
   // Skip the slow tokenizing if no value needs quotes, as in most files.
   if (values.size === 0) return [];
+
   return [...yamlTokens(text)].flatMap(({ token, offset, inScalar }) => {
     const value = values.get(offset);
     if (value === undefined || !inScalar || token.length >= value.length) return [];

@@ -6,8 +6,10 @@ import { FILE_START, type MapEntry, type Span, type YamlNode } from './node.ts';
 import { yamlTokens } from './tokens.ts';
 import * as refusal from './yaml-errors.ts';
 
-// The most YAML nodes that a file may expand to, where an alias counts as all nodes of its value. The limit allows
-// 10,000 hosts that share a long entry, but stops a few nested anchors from making billions of nodes.
+/**
+ * The most YAML nodes that a file may expand to, where an alias counts as all nodes of its value. The limit allows
+ * 10,000 hosts that share a long entry, but stops a few nested anchors from making billions of nodes.
+ */
 const MAX_NODES = 1_000_000;
 
 const MAX_SYNTAX_ERRORS = 20;
@@ -23,7 +25,8 @@ export function parseClusterYaml(text: string): { root: YamlNode | null; finding
     const findings = check(text);
     if (findings.length > 0) return { root: null, findings };
   }
-  // `Conversion` finds duplicate keys and reports both places; the library's own check takes quadratic time.
+
+  // `YamlConversion` finds duplicate keys and reports both places; the library's own check takes quadratic time.
   const stream = parseAllDocuments(text, {
     version: '1.2',
     strict: true,
@@ -32,13 +35,15 @@ export function parseClusterYaml(text: string): { root: YamlNode | null; finding
     // Tags of YAML 1.1 (!!omap, !!set …) would change a value. Unresolved, they are refused like any other tag.
     resolveKnownTags: false,
   });
-  const [document, second] = Array.isArray(stream) ? stream : [];
+  const [document, secondDocument] = Array.isArray(stream) ? stream : [];
+
   const findings = document === undefined ? [] : errorsOf(document, text);
-  if (second !== undefined) findings.push(refusal.secondDocumentError(second.range[0]));
+  if (secondDocument !== undefined) findings.push(refusal.secondDocumentError(secondDocument.range[0]));
   if (findings.length > 0) return { root: null, findings };
   if (document === undefined || isEmpty(document)) return { root: null, findings: [refusal.emptyFileError] };
+
   const conversion = new YamlConversion(text);
-  const root = conversion.node(document.contents, FILE_START);
+  const root = conversion.convert(document.contents, FILE_START);
   return { root: conversion.findings.length > 0 ? null : root, findings: conversion.findings };
 }
 
@@ -49,73 +54,85 @@ function isEmpty(document: Document.Parsed): boolean {
 
 function errorsOf(document: Document.Parsed, text: string): ClusterYamlFinding[] {
   const head = text.slice(0, document.contents?.range[0] ?? text.length);
-  const percent = head.search(/^%/m);
-  if (percent >= 0) return [refusal.directiveError(percent)];
+  const directiveStart = head.search(/^%/m);
+  if (directiveStart >= 0) return [refusal.directiveError(directiveStart)];
+
   const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0]);
   // The other errors may follow from the first one. Report only those that are the same mistake in another place.
-  const alike = errors.filter(({ code }) => code === errors[0]?.code).slice(0, MAX_SYNTAX_ERRORS);
-  const findings = new Map(alike.map(error => refusal.syntaxError(error, text)).map(one => [one.at.start, one]));
-  const [first, ...others] = findings.values();
+  const similarErrors = errors.filter(({ code }) => code === errors[0]?.code).slice(0, MAX_SYNTAX_ERRORS);
+  const findings = similarErrors.map(error => refusal.syntaxError(error, text));
+  const findingsByOffset = new Map(findings.map(finding => [finding.at.start, finding]));
+
+  const [first, ...others] = findingsByOffset.values();
   return first === undefined ? [] : [first, ...others.filter(({ message }) => message === first.message)];
 }
 
 /** Converts the library's nodes to ours, and refuses YAML that cluster.yaml does not allow. */
 class YamlConversion {
   readonly findings: ClusterYamlFinding[] = [];
-  private readonly anchors = new Map<string, { node: YamlNode; nodeCount: number }>();
-  private readonly text: string;
-  private nodeCount = 0;
-  private hasFoundSwallowedLine = false;
+  readonly #anchors = new Map<string, { node: YamlNode; nodeCount: number }>();
+  readonly #text: string;
+  #nodeCount = 0;
+  #hasFoundSwallowedLine = false;
 
   constructor(text: string) {
-    this.text = text;
+    this.#text = text;
   }
 
   /**
    * Converts a node of the YAML library, and everything below it, to a `YamlNode`.
    * @param owner the position to report if the value is missing
    */
-  node(source: ParsedNode | null, owner: Span): YamlNode {
+  convert(source: ParsedNode | null, owner: Span): YamlNode {
     if (source === null) return { kind: 'scalar', at: owner, value: null, sourceText: '' };
+
     const at = spanOf(source, owner);
-    if (isAlias(source)) return this.alias(source.source, at);
-    const before = this.nodeCount;
-    this.nodeCount += 1;
+    if (isAlias(source)) return this.#resolveAlias(source.source, at);
+
     if (source.tag !== undefined) this.findings.push(refusal.tagError(source.tag, at));
-    if (this.findings.length === 0) this.findings.push(...this.swallowedLine(source));
-    const node = this.content(source, at);
-    if (source.anchor !== undefined) this.anchors.set(source.anchor, { node, nodeCount: this.nodeCount - before });
+    if (this.findings.length === 0) this.findings.push(...this.#findSwallowedLine(source));
+
+    const countBefore = this.#nodeCount;
+    this.#nodeCount += 1;
+    const node = this.#convertContent(source, at);
+    if (source.anchor !== undefined)
+      this.#anchors.set(source.anchor, { node, nodeCount: this.#nodeCount - countBefore });
     return node;
   }
 
   /** Finds a value that swallows the next lines, which were meant to be entries but begin in the wrong column. */
-  private swallowedLine(value: ParsedNode): ClusterYamlFinding[] {
-    if (!isScalar(value) || value.type !== 'PLAIN' || this.hasFoundSwallowedLine) return [];
+  #findSwallowedLine(value: ParsedNode): ClusterYamlFinding[] {
+    if (!isScalar(value) || value.type !== 'PLAIN' || this.#hasFoundSwallowedLine) return [];
+
     const [start, end] = value.range;
-    const swallowed = /^-\d+\.\d+\.|\n\s*(-\s|-?\d+\.\d+\.)/.exec(this.text.slice(start, end));
+    const swallowed = /^-\d+\.\d+\.|\n\s*(-\s|-?\d+\.\d+\.)/.exec(this.#text.slice(start, end));
     if (swallowed === null) return [];
+
     // Report only the first one; the next shows up when the user has fixed it.
-    this.hasFoundSwallowedLine = true;
-    return [findLineMistake(this.text, start + swallowed.index + swallowed[0].length - 1) ?? []].flat();
+    this.#hasFoundSwallowedLine = true;
+    const mistake = findLineMistake(this.#text, start + swallowed.index + swallowed[0].length - 1);
+    return mistake === undefined ? [] : [mistake];
   }
 
-  private content(source: ParsedNode, at: Span): YamlNode {
-    if (isMap<ParsedNode, ParsedNode | null>(source)) return { kind: 'map', at, entries: this.entries(source) };
+  #convertContent(source: ParsedNode, at: Span): YamlNode {
+    if (isMap<ParsedNode, ParsedNode | null>(source)) return { kind: 'map', at, entries: this.#convertEntries(source) };
     if (isSeq<ParsedNode>(source))
-      return { kind: 'list', at, items: source.items.map(item => this.node(item, this.dashOf(item, at))) };
+      return { kind: 'list', at, items: source.items.map(item => this.convert(item, this.#dashSpanOf(item, at))) };
     if (!isScalar(source)) return { kind: 'scalar', at, value: null, sourceText: '' };
     return { kind: 'scalar', at, value: scalarValue(source.value), sourceText: source.source ?? '' };
   }
 
   /** Returns the place to report for an entry without a value: its dash. */
-  private dashOf({ range: [from, to] }: ParsedNode, list: Span): Span {
-    if (to > from || this.text.charAt(list.start) === '[') return list;
-    const start = this.text.lastIndexOf('-', from - 1);
+  #dashSpanOf({ range: [from, to] }: ParsedNode, list: Span): Span {
+    if (to > from || this.#text.charAt(list.start) === '[') return list;
+
+    const start = this.#text.lastIndexOf('-', from - 1);
     return start < list.start ? list : { start, end: start + 1 };
   }
 
-  private entries(map: YAMLMap<ParsedNode, ParsedNode | null>): Map<string, MapEntry> {
+  #convertEntries(map: YAMLMap<ParsedNode, ParsedNode | null>): Map<string, MapEntry> {
     const entries = new Map<string, MapEntry>();
+
     for (const pair of map.items) {
       const key = spanOf(pair.key, FILE_START);
       const name = isScalar(pair.key) ? pair.key.value : undefined;
@@ -123,22 +140,25 @@ class YamlConversion {
         this.findings.push(refusal.keyNotTextError(key));
         continue;
       }
-      const first = entries.get(name);
-      const value = this.node(pair.value, key);
-      if (first === undefined) entries.set(name, { key, value, lacksColon: pair.value === null });
-      else this.findings.push(refusal.duplicateKeyError(name, first.key, key));
+
+      const earlierEntry = entries.get(name);
+      const value = this.convert(pair.value, key);
+      if (earlierEntry === undefined) entries.set(name, { key, value, lacksColon: pair.value === null });
+      else this.findings.push(refusal.duplicateKeyError(name, earlierEntry.key, key));
     }
+
     return entries;
   }
 
-  private alias(name: string, at: Span): YamlNode {
-    const anchor = this.anchors.get(name);
-    // Report an alias without a known anchor. This also catches an alias inside its own anchor's value, because an
-    // anchor is registered only after its value has been converted.
+  #resolveAlias(name: string, at: Span): YamlNode {
+    const anchor = this.#anchors.get(name);
+    this.#nodeCount += anchor?.nodeCount ?? 1;
+    if (anchor !== undefined && this.#nodeCount <= MAX_NODES) return anchor.node;
+
+    // An alias inside its own anchor's value is unknown too, because an anchor is registered only after its value has
+    // been converted.
     if (anchor === undefined) this.findings.push(refusal.unknownAliasError(name, at));
-    this.nodeCount += anchor?.nodeCount ?? 1;
-    if (anchor !== undefined && this.nodeCount <= MAX_NODES) return anchor.node;
-    if (anchor !== undefined && this.findings.length === 0) this.findings.push(refusal.aliasBombError(at));
+    else if (this.findings.length === 0) this.findings.push(refusal.aliasBombError(at));
     return { kind: 'scalar', at, value: null, sourceText: '' };
   }
 }
@@ -201,14 +221,15 @@ const PASTE_ARTIFACTS: readonly PasteArtifact[] = [
   },
 ];
 
-const lineNumber = /^\s*(\d+)(?:[:|.]|\s|$)/;
+const LINE_NUMBER = /^\s*(\d+)(?:[:|.]|\s|$)/;
 
 /** Finds the line numbers that an editor, `cat -n` or `grep -n` shows before each line. */
-function numberedLines(lines: readonly string[]): ClusterYamlFinding[] {
-  const numbers = lines.flatMap(line => (line.trim() === '' ? [] : [Number(lineNumber.exec(line)?.[1])]));
+function checkCopiedLineNumbers(lines: readonly string[]): ClusterYamlFinding[] {
+  const numbers = lines.flatMap(line => (line.trim() === '' ? [] : [Number(LINE_NUMBER.exec(line)?.[1])]));
   const [first = Number.NaN] = numbers;
-  const isCounted = numbers.every((number, index) => number > (numbers[index - 1] ?? first - 1));
-  if (numbers.length < 2 || !isCounted) return [];
+  const isAscending = numbers.every((number, index) => number > (numbers[index - 1] ?? first - 1));
+  if (numbers.length < 2 || !isAscending) return [];
+
   return [
     {
       code: 'E_FILE_PASTED',
@@ -225,19 +246,21 @@ function numberedLines(lines: readonly string[]): ClusterYamlFinding[] {
  */
 function checkPasteArtifacts(text: string): ClusterYamlFinding[] {
   const lines = text.split(/\r?\n/);
-  const numbered = numberedLines(lines);
-  if (numbered.length > 0) return numbered;
+  const lineNumberFindings = checkCopiedLineNumbers(lines);
+  if (lineNumberFindings.length > 0) return lineNumberFindings;
+
   return PASTE_ARTIFACTS.flatMap(({ linePattern, message, hint }): ClusterYamlFinding[] => {
     const numbers = lines.flatMap((content, index) => (linePattern.test(content) ? [index + 1] : []));
-    const [first] = numbers;
-    if (first === undefined) return [];
-    const start = offsetOf(text, first);
-    const shown = numbers.slice(0, 12).join(', ');
-    const where = `${numbers.length === 1 ? 'line' : 'lines'} ${shown}${numbers.length > 12 ? ' …' : ''}`;
+    const [firstLine] = numbers;
+    if (firstLine === undefined) return [];
+
+    const start = offsetOfLine(text, firstLine);
+    const listedLines = numbers.slice(0, 12).join(', ');
+    const where = `${numbers.length === 1 ? 'line' : 'lines'} ${listedLines}${numbers.length > 12 ? ' …' : ''}`;
     return [
       {
         code: 'E_FILE_PASTED',
-        at: { start, end: start + (lines[first - 1]?.length ?? 1) },
+        at: { start, end: start + (lines[firstLine - 1]?.length ?? 1) },
         message,
         hint: `${hint} (${where}).`,
       },
@@ -245,7 +268,7 @@ function checkPasteArtifacts(text: string): ClusterYamlFinding[] {
   });
 }
 
-function offsetOf(text: string, line: number): number {
+function offsetOfLine(text: string, line: number): number {
   let offset = 0;
   for (let passed = 1; passed < line; passed += 1) offset = text.indexOf('\n', offset) + 1;
   return offset;
@@ -258,26 +281,30 @@ const MAX_INDENT = 128;
  * Refuses nesting that no cluster.yaml needs, because a file of a million brackets would exhaust the parser's stack.
  */
 function checkNestingDepth(text: string): ClusterYamlFinding[] {
-  let lineStart = true;
-  let flow = 0;
-  let block = 0;
+  let isLineStart = true;
+  let flowDepth = 0;
+  let blockDepth = 0;
   /** The indentation of the current line; 0 after its first token. */
   let indent = 0;
+
   for (const { token, offset } of yamlTokens(text)) {
-    if (token === '[' || token === '{') flow += 1;
-    else if (token === ']' || token === '}') flow = Math.max(flow - 1, 0);
-    else if (token === '-' || token === '?') block += 1;
+    if (token === '[' || token === '{') flowDepth += 1;
+    else if (token === ']' || token === '}') flowDepth = Math.max(flowDepth - 1, 0);
+    else if (token === '-' || token === '?') blockDepth += 1;
+
     // Wide indentation is harmless before a comment or a line end: terminals pad their lines.
     const isBlank = /^( +|#.*|\r?\n)$/.test(token);
-    if (flow + block > MAX_DEPTH || (indent > MAX_INDENT && !isBlank)) return [tooDeep(offset - indent)];
-    indent = lineStart && /^ +$/.test(token) ? token.length : 0;
-    lineStart = token === '\n' || token === '\r\n';
-    if (lineStart) block = 0;
+    if (flowDepth + blockDepth > MAX_DEPTH || (indent > MAX_INDENT && !isBlank)) return [tooDeepError(offset - indent)];
+
+    indent = isLineStart && /^ +$/.test(token) ? token.length : 0;
+    isLineStart = token === '\n' || token === '\r\n';
+    if (isLineStart) blockDepth = 0;
   }
+
   return [];
 }
 
-function tooDeep(offset: number): ClusterYamlFinding {
+function tooDeepError(offset: number): ClusterYamlFinding {
   return {
     code: 'E_YAML_DEPTH',
     at: { start: offset, end: offset + 1 },

@@ -14,12 +14,13 @@ interface Token {
 /** Splits YAML into its tokens, without parsing it. */
 export function* yamlTokens(text: string): Generator<Token> {
   let offset = 0;
-  let before = '';
+  let previousToken = '';
+
   for (const token of new Lexer().lex(text)) {
     if (!isMarker(token)) {
-      yield { token, offset, inScalar: before === CST.SCALAR };
+      yield { token, offset, inScalar: previousToken === CST.SCALAR };
       offset += token.length;
     }
-    before = token;
+    previousToken = token;
   }
 }

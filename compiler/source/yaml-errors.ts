@@ -1,9 +1,9 @@
+/** Messages for YAML that cluster.yaml does not allow. */
+
 import type { YAMLError } from 'yaml';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { findLineMistake } from './line-mistakes.ts';
 import { FILE_START, type Span } from './node.ts';
-
-/** Messages for YAML that cluster.yaml does not allow. */
 
 export const REQUIRED_TOP_LEVEL_KEYS_HINT = 'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.';
 
@@ -100,43 +100,53 @@ const LINE_ERROR_CODES: ReadonlySet<string> = new Set([
  */
 export function syntaxError(error: YAMLError, text: string): ClusterYamlFinding {
   const [start, end] = error.pos;
-  if (error.code === 'TAB_AS_INDENT' || text.charAt(start) === '\t') return tabAsIndent({ start, end: start + 1 });
+  if (error.code === 'TAB_AS_INDENT' || text.charAt(start) === '\t') return tabAsIndentError({ start, end: start + 1 });
+
   const quote = /^Missing closing (["'])/.exec(error.message)?.[1];
-  if (quote !== undefined) return unclosedQuote(text.lastIndexOf(quote, start - 1));
+  if (quote !== undefined) return unclosedQuoteError(text.lastIndexOf(quote, start - 1));
   if (error.code === 'TAG_RESOLVE_FAILED') return tagError(/[^ ]*$/.exec(error.message)?.[0] ?? '', { start, end });
-  const [quoted, name] = /^`([\p{L}\p{N}_-]+)`(?=[\s,\]}]|$)/u.exec(text.slice(start, start + 300)) ?? [];
-  if (quoted !== undefined) {
-    const at = { start, end: start + quoted.length };
+
+  const [backquoted, name] = /^`([\p{L}\p{N}_-]+)`(?=[\s,\]}]|$)/u.exec(text.slice(start, start + 300)) ?? [];
+  if (backquoted !== undefined) {
+    const at = { start, end: start + backquoted.length };
     return { code: 'E_YAML_SYNTAX', at, message: 'YAML has no backquotes.', hint: `Write \`${name}\`.` };
   }
-  if (/^["'];/.test(text.slice(start - 1, start + 1)))
+
+  const followsClosingQuote = /^["'];/.test(text.slice(start - 1, start + 1));
+  if (followsClosingQuote)
     return {
       code: 'E_YAML_SYNTAX',
       at: { start, end: start + 1 },
       message: 'A semicolon follows the closing quote.',
       hint: 'Remove the semicolon.',
     };
+
   const inBrackets = error.message.startsWith('Flow ');
-  const slip = inBrackets || !LINE_ERROR_CODES.has(error.code) ? undefined : findLineMistake(text, start);
-  if (slip !== undefined) return slip;
-  const known = inBrackets ? unclosedBracket : PARSER_ERROR_TEXTS[error.code];
-  const [message, hint] = known ?? [`This is not valid YAML: ${error.message}.`, 'Fix the syntax here or just above.'];
+  const mayBeLineMistake = !inBrackets && LINE_ERROR_CODES.has(error.code);
+  const lineMistake = mayBeLineMistake ? findLineMistake(text, start) : undefined;
+  if (lineMistake !== undefined) return lineMistake;
+
+  const ownTexts = inBrackets ? UNCLOSED_BRACKET_TEXTS : PARSER_ERROR_TEXTS[error.code];
+  const [message, hint] = ownTexts ?? [
+    `This is not valid YAML: ${error.message}.`,
+    'Fix the syntax here or just above.',
+  ];
   return { code: 'E_YAML_SYNTAX', at: { start, end: Math.max(end, start + 1) }, message, hint };
 }
 
-const unclosedBracket = [
+const UNCLOSED_BRACKET_TEXTS = [
   'A bracket above is not closed before this line.',
   'Close it, or indent the lines that belong to it.',
 ] as const;
 
-const unclosedQuote = (start: number): ClusterYamlFinding => ({
+const unclosedQuoteError = (start: number): ClusterYamlFinding => ({
   code: 'E_YAML_SYNTAX',
   at: { start, end: start + 1 },
   message: 'The quote that opens here is never closed.',
   hint: 'Close it at the end of the value.',
 });
 
-const tabAsIndent = (at: Span): ClusterYamlFinding => ({
+const tabAsIndentError = (at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_TAB',
   at,
   message: 'The line is indented with a tab, which YAML does not allow.',
