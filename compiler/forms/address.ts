@@ -7,8 +7,8 @@ import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
  * then drops the port.
  */
 const DEFAULT_SERVICE_PORTS: ReadonlySet<number> = new Set([
-  ...Object.values(schemaDefinitions).flatMap(one =>
-    'default' in one && typeof one.default === 'number' ? [one.default] : [],
+  ...Object.values(schemaDefinitions).flatMap(definition =>
+    'default' in definition && typeof definition.default === 'number' ? [definition.default] : [],
   ),
   ...Object.values(topLevelSchemas.monitoring.properties.ports.properties).map(port => port.default),
 ]);
@@ -27,11 +27,13 @@ export function parseMachineAddress(
   ports: ReadonlySet<number> = DEFAULT_SERVICE_PORTS,
 ): string | undefined {
   if (isIpv4(text)) return text;
+
   const { member, prefix, server = '' } = ADDRESS_FORMS.exec(text.trim())?.groups ?? {};
   if (member !== undefined) {
     const address = normalizeIp(member);
     return address !== undefined && isInNetwork(address, Number(prefix)) ? address : undefined;
   }
+
   const { host, port } = splitPort(server);
   if (port !== undefined && !ports.has(Number(port))) return undefined;
   return normalizeIp(host) ?? (isHostNameRatherThanIp(host) && isMachineAddress(host) ? host : undefined);
@@ -46,6 +48,7 @@ export function parseIpAddress(text: string): string | undefined {
 function normalizeIp(host: string): string | undefined {
   const ipv6 = shortIpv6(/^\[.*\]$/.test(host) ? host.slice(1, -1) : host);
   if (ipv6 !== undefined) return isMachineAddress(ipv6) ? ipv6 : undefined;
+
   const address = stripLeadingZeros(host);
   return isIpv4(address) ? address : undefined;
 }
@@ -56,19 +59,25 @@ function normalizeIp(host: string): string | undefined {
  */
 function isInNetwork(address: string, prefix: number): boolean {
   const bits = bitsOf(address);
-  const own = bits.slice(prefix);
+  const hostBits = bits.slice(prefix);
   if (prefix === 0 || prefix > bits.length) return false;
+
   // Networks of one or two addresses have only machines (RFC 3021, RFC 6164).
-  return own.length < 2 || (own.includes('1') && (own.includes('0') || isIpv6(address)));
+  if (hostBits.length < 2) return true;
+
+  const isNetworkAddress = !hostBits.includes('1');
+  const isBroadcastAddress = !hostBits.includes('0') && !isIpv6(address);
+  return !isNetworkAddress && !isBroadcastAddress;
 }
 
 function bitsOf(address: string): string {
-  const bits = (parts: readonly number[], width: number): string =>
+  const toBinary = (parts: readonly number[], width: number): string =>
     parts.map(part => part.toString(2).padStart(width, '0')).join('');
   const ipv4 = parseIpv4(address);
-  if (ipv4 !== undefined) return bits(ipv4, 8);
+  if (ipv4 !== undefined) return toBinary(ipv4, 8);
+
   const [head = '', tail = ''] = address
     .split('::')
-    .map(half => bits(half.match(/\w+/g)?.map(group => Number.parseInt(group, 16)) ?? [], 16));
+    .map(half => toBinary(half.match(/\w+/g)?.map(group => Number.parseInt(group, 16)) ?? [], 16));
   return head.padEnd(128 - tail.length, '0') + tail;
 }

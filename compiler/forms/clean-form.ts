@@ -7,6 +7,7 @@ import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, sche
 import {
   childNode,
   integerValue,
+  type MapNode,
   mapEntryValues,
   mapListItems,
   type ScalarNode,
@@ -39,9 +40,9 @@ export interface ValueSpellingFix {
  * @returns the new tree, which shares its unchanged nodes with `root`, and the replacements in the order of the file
  */
 export function normalizeYamlValueSpellings(root: YamlNode): { root: YamlNode; spellingFixes: ValueSpellingFix[] } {
-  const taking = new ValueNormalizer();
-  const clean = taking.visit(root, schema);
-  return { root: clean, spellingFixes: taking.taken() };
+  const normalizer = new ValueNormalizer();
+  const clean = normalizer.visit(root, schema);
+  return { root: clean, spellingFixes: normalizer.spellingFixes() };
 }
 
 /**
@@ -54,17 +55,19 @@ export function mergeValueAndCharacterFixes(
   characters: readonly TextEdit[],
 ): ValueSpellingFix[] {
   if (characters.length === 0) return [...values];
-  let next = 0;
-  const outside = characters.filter(({ from, to }) => {
+
+  let nextValue = 0;
+  const outsideOfValues = characters.filter(({ from, to }) => {
     // A quote that is inserted at the end of a value belongs to it.
-    while ((values[next]?.at.end ?? Number.POSITIVE_INFINITY) < Math.min(from + 1, to)) next += 1;
-    return from < (values[next]?.at.start ?? Number.POSITIVE_INFINITY);
+    while ((values[nextValue]?.at.end ?? Number.POSITIVE_INFINITY) < Math.min(from + 1, to)) nextValue += 1;
+    return from < (values[nextValue]?.at.start ?? Number.POSITIVE_INFINITY);
   });
-  const all = [
-    ...values,
-    ...outside.map(({ from, to, text }) => ({ at: { start: from, end: to }, canonicalYaml: text })),
-  ];
-  return all.toSorted((a, b) => a.at.start - b.at.start);
+
+  const characterFixes = outsideOfValues.map(({ from, to, text }) => ({
+    at: { start: from, end: to },
+    canonicalYaml: text,
+  }));
+  return [...values, ...characterFixes].toSorted((a, b) => a.at.start - b.at.start);
 }
 
 const CLIENTS_ADDRESS_SCHEMA: SchemaNode = topLevelSchemas.clients.properties.address;
@@ -77,117 +80,140 @@ class ValueNormalizer {
   /**
    * The respelled values, keyed by offset, so that a value that several hosts share through an alias is listed once.
    */
-  private readonly fixesByOffset = new Map<number, ValueSpellingFix>();
+  readonly #fixesByOffset = new Map<number, ValueSpellingFix>();
   /**
    * YAML aliases let several keys use one value, and each key may read it differently. For each value, by its offset in
    * the file, this holds the first reading and whether all later readings agree with it.
    */
-  private readonly readingsByOffset = new Map<number, { readonly firstReading: YamlNode; allReadingsAgree: boolean }>();
-  private readonly normalizedNodeCache = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
+  readonly #readingsByOffset = new Map<number, { readonly firstReading: YamlNode; allReadingsAgree: boolean }>();
+  readonly #normalizedNodeCache = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
 
   /**
    * Returns the respelled values in file order. It omits an anchored value that its aliases read differently: `30s` is
    * 30 under a key in seconds, and 30000 under a key in milliseconds.
    */
-  taken(): ValueSpellingFix[] {
-    const agreed = [...this.fixesByOffset.values()].filter(
-      ({ at }) => this.readingsByOffset.get(at.start)?.allReadingsAgree,
+  spellingFixes(): ValueSpellingFix[] {
+    const agreed = [...this.#fixesByOffset.values()].filter(
+      ({ at }) => this.#readingsByOffset.get(at.start)?.allReadingsAgree,
     );
     return agreed.toSorted((a, b) => a.at.start - b.at.start);
   }
 
   /** Records that `node` was normalized to `clean`, to detect aliases that disagree, and returns `clean`. */
-  private used(node: YamlNode, clean: YamlNode): YamlNode {
+  #recordReading(node: YamlNode, clean: YamlNode): YamlNode {
     if (node.kind !== 'scalar') return clean;
-    const before = this.readingsByOffset.get(node.at.start);
-    if (before === undefined) this.readingsByOffset.set(node.at.start, { firstReading: clean, allReadingsAgree: true });
-    else before.allReadingsAgree &&= JSON.stringify(before.firstReading) === JSON.stringify(clean);
+
+    const readings = this.#readingsByOffset.get(node.at.start);
+    if (readings === undefined)
+      this.#readingsByOffset.set(node.at.start, { firstReading: clean, allReadingsAgree: true });
+    else readings.allReadingsAgree &&= JSON.stringify(readings.firstReading) === JSON.stringify(clean);
     return clean;
   }
 
   visit(node: YamlNode, reference: SchemaNode): YamlNode {
-    const described = resolveSchemaRef(reference);
+    const nodeSchema = resolveSchemaRef(reference);
     // Cache the result by YAML node, because thousands of hosts can share one node through an alias.
-    const before = this.normalizedNodeCache.get(node);
-    const known = before?.get(described);
-    if (known !== undefined) return known;
-    const clean = this.used(node, this.read(node, described));
-    if (node.kind !== 'scalar') this.normalizedNodeCache.set(node, new Map([...(before ?? []), [described, clean]]));
+    const cachedBySchema = this.#normalizedNodeCache.get(node);
+    const cached = cachedBySchema?.get(nodeSchema);
+    if (cached !== undefined) return cached;
+
+    const clean = this.#recordReading(node, this.#readNode(node, nodeSchema));
+    if (node.kind !== 'scalar')
+      this.#normalizedNodeCache.set(node, new Map([...(cachedBySchema ?? []), [nodeSchema, clean]]));
     return clean;
   }
 
-  private read(node: YamlNode, described: SchemaNode): YamlNode {
-    const { properties, 'x-kind': kind = '' } = described;
-    if (node.kind === 'list') return mapListItems(node, item => this.visit(item, described.items ?? {}));
-    if (node.kind === 'map') {
-      if (properties === undefined)
-        return mapEntryValues(node, (value, name) => this.used(value, this.line(value, name, kind)));
-      const clean = mapEntryValues(node, (value, name) => {
-        const inner = schemaOfKey(described, name);
-        return inner === undefined || inner === CLIENTS_ADDRESS_SCHEMA ? value : this.visit(value, inner);
-      });
-      if (described !== topLevelSchemas.clients) return clean;
-      return mapEntryValues(clean, (value, name) =>
-        name === 'address' ? this.used(value, this.movingAddress(value, clean)) : value,
-      );
-    }
-    if (node.value === null && allowsEmptyMapping(described)) return nodeOf({}, node.at);
+  #readNode(node: YamlNode, nodeSchema: SchemaNode): YamlNode {
+    if (node.kind === 'list') return mapListItems(node, item => this.visit(item, nodeSchema.items ?? {}));
+    return node.kind === 'map' ? this.#readMapping(node, nodeSchema) : this.#readScalar(node, nodeSchema);
+  }
+
+  #readMapping(node: MapNode, nodeSchema: SchemaNode): YamlNode {
+    const { properties, 'x-kind': kind = '' } = nodeSchema;
+    if (properties === undefined)
+      return mapEntryValues(node, (value, name) => this.#recordReading(value, this.#readLine(value, name, kind)));
+
+    const clean = mapEntryValues(node, (value, name) => {
+      const keySchema = schemaOfKey(nodeSchema, name);
+      return keySchema === undefined || keySchema === CLIENTS_ADDRESS_SCHEMA ? value : this.visit(value, keySchema);
+    });
+    if (nodeSchema !== topLevelSchemas.clients) return clean;
+
+    // `clients.address` comes last, because its reading depends on the normalized ports beside it.
+    return mapEntryValues(clean, (value, name) =>
+      name === 'address' ? this.#recordReading(value, this.#readVirtualIp(value, clean)) : value,
+    );
+  }
+
+  #readScalar(node: ScalarNode, nodeSchema: SchemaNode): YamlNode {
+    const { 'x-kind': kind } = nodeSchema;
+    if (node.value === null && allowsEmptyMapping(nodeSchema)) return nodeOf({}, node.at);
     if (kind === 'options') return joinLines(node);
     if (kind === 'host_key') return { ...node, value: normalizeHostKey(String(node.value)) };
+
     // Keep 13.000 as text: YAML reads it as thirteen, but in many countries it means thirteen thousand.
-    if (schemaTypes(described).includes('integer') && /^\d+\.\d{3,}$/.test(node.sourceText))
-      return { ...node, value: node.sourceText };
-    const clean = normalizeScalar(node, described);
-    if (clean !== undefined) return this.take(node, clean);
+    const types = schemaTypes(nodeSchema);
+    if (types.includes('integer') && /^\d+\.\d{3,}$/.test(node.sourceText)) return { ...node, value: node.sourceText };
+
+    const clean = normalizeScalar(node, nodeSchema);
+    if (clean !== undefined) return this.#respell(node, clean);
+
     // Where a list is expected, join the lines, so that the error is about the missing list and not about line breaks.
-    return schemaTypes(described).includes('array') ? joinLines(node) : node;
+    return types.includes('array') ? joinLines(node) : node;
   }
 
   /** Reads `clients.address`. A port after it may be dropped only if it is one of the proxy's own ports. */
-  private movingAddress(node: YamlNode, clients: YamlNode): YamlNode {
+  #readVirtualIp(node: YamlNode, clients: YamlNode): YamlNode {
     const written = textValue(node)?.value;
     if (node.kind !== 'scalar' || written === undefined) return node;
+
     const ports = (['port', 'http_port'] as const).map(
       name => integerValue(childNode(clients, name))?.value ?? topLevelSchemas.clients.properties[name].default,
     );
     const address = parseMachineAddress(trimQuotesAndSeparators(written), new Set(ports));
-    return address === undefined ? node : this.take(node, address);
+    return address === undefined ? node : this.#respell(node, address);
   }
 
   /** Reads a value in a mapping with free keys, such as a line of `fe_conf`. */
-  private line(node: YamlNode, name: string, kind: string): YamlNode {
+  #readLine(node: YamlNode, name: string, kind: string): YamlNode {
     if (node.kind !== 'scalar' || node.value === null) return node;
-    if (kind === 'files') return this.file(node, name);
+    if (kind === 'files') return this.#readFileEntry(node, name);
+
     const bare = withoutLineEnd(node);
     // An environment variable keeps its exact text: `True` must not become `true`.
     if (kind === 'environment') return typeof node.value === 'boolean' ? { ...node, value: node.sourceText } : bare;
-    const whole = typeof bare.value === 'string' ? bare.value.trim() : bare.sourceText;
+
+    const trimmed = typeof bare.value === 'string' ? bare.value.trim() : bare.sourceText;
     // No bucket property ends in `,` or `;`, so these are left over from a copied list.
-    const text = kind === 'volume' ? whole.replace(/[,;]+$/, '').trimEnd() : whole;
+    const text = kind === 'volume' ? trimmed.replace(/[,;]+$/, '').trimEnd() : trimmed;
     const clean = cleanLine(name, text, kind);
-    const isSame = clean === undefined || clean === text;
-    return isSame && (text === bare.value || typeof bare.value !== 'string') ? bare : this.take(bare, clean ?? text);
+
+    const isCorrected = clean !== undefined && clean !== text;
+    const isShortened = typeof bare.value === 'string' && text !== bare.value;
+    return isCorrected || isShortened ? this.#respell(bare, clean ?? text) : bare;
   }
 
   /**
    * Normalizes an entry of `fe_files` or the like. Inline file content stays as it is. A path on the machine loses its
    * `file://`, and the quotes and blanks that copying left around it.
    */
-  private file(node: ScalarNode, name: string): YamlNode {
+  #readFileEntry(node: ScalarNode, name: string): YamlNode {
     // A value that ends in a line break may be a file's content, such as a list of folders, and so is not read as a
     // path. Keystores, XML files and the like never hold just a path, so for them the line break is dropped.
-    const written = /\.(xml|ya?ml|json|p12|jks|keytab|pem|crt|key|jar)$/.test(name)
-      ? String(node.value).trimEnd()
-      : String(node.value);
+    const neverHoldsPath = /\.(xml|ya?ml|json|p12|jks|keytab|pem|crt|key|jar)$/.test(name);
+    const written = neverHoldsPath ? String(node.value).trimEnd() : String(node.value);
+
     const [, path] = PATH.exec(written) ?? [];
-    return path === undefined || path === node.value ? node : this.take(node, path);
+    return path === undefined || path === node.value ? node : this.#respell(node, path);
   }
 
-  private take(node: ScalarNode, clean: PlainYamlValue): YamlNode {
+  /** Returns a node with the value `clean` in place of `node`, and records the fix. */
+  #respell(node: ScalarNode, clean: PlainYamlValue): YamlNode {
     // Do not report blanks around a value, or the line break that ends a folded one, as a change.
     const isSame = typeof node.value === 'string' && node.value.trim() === clean;
-    if (!isSame && !this.fixesByOffset.has(node.at.start))
-      this.fixesByOffset.set(node.at.start, { at: node.at, canonicalYaml: toInlineYaml(clean) });
+    if (!isSame && !this.#fixesByOffset.has(node.at.start))
+      this.#fixesByOffset.set(node.at.start, { at: node.at, canonicalYaml: toInlineYaml(clean) });
+
     return nodeOf(clean, node.at);
   }
 }
@@ -195,8 +221,9 @@ class ValueNormalizer {
 function cleanLine(name: string, text: string, kind: string): PlainYamlValue | undefined {
   if (kind === 'variables') return normalizeValueOfKind('variable', text);
   if (kind === 'addresses') return parseIpAddress(trimQuotesAndSeparators(text));
-  const read = kind === 'sql_variables' ? readVariableValue(name, text) : {};
-  const { correctedText } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : read;
+
+  const variableResult = kind === 'sql_variables' ? readVariableValue(name, text) : {};
+  const { correctedText } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : variableResult;
   return correctedText === undefined ? undefined : parseScalar(correctedText);
 }
 
@@ -204,17 +231,12 @@ function cleanLine(name: string, text: string, kind: string): PlainYamlValue | u
 const withoutLineEnd = (node: ScalarNode): ScalarNode =>
   typeof node.value === 'string' && node.value.endsWith('\n') ? { ...node, value: node.value.trimEnd() } : node;
 
-const joinLines = (node: ScalarNode): ScalarNode =>
-  typeof node.value === 'string' && node.value.includes('\n')
-    ? {
-        ...node,
-        value: node.value
-          .trim()
-          .split(/\n/)
-          .map(line => line.trim())
-          .join(' '),
-      }
-    : node;
+function joinLines(node: ScalarNode): ScalarNode {
+  if (typeof node.value !== 'string' || !node.value.includes('\n')) return node;
+
+  const lines = node.value.trim().split(/\n/);
+  return { ...node, value: lines.map(line => line.trim()).join(' ') };
+}
 
 function nodeOf(clean: PlainYamlValue, at: Span): YamlNode {
   if (typeof clean !== 'object') return { kind: 'scalar', at, value: clean, sourceText: String(clean) };

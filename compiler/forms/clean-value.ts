@@ -18,26 +18,28 @@ export function matchesSchemaAsWritten(value: unknown, reference: SchemaNode): b
   const types = schemaTypes(schema);
   if (typeof value === 'boolean') return types.includes('boolean');
   if (typeof value === 'number') {
-    const fits = types.includes('number') || (types.includes('integer') && Number.isInteger(value));
-    return fits && value >= (schema.minimum ?? -Infinity) && value <= (schema.maximum ?? Infinity);
+    const hasType = types.includes('number') || (types.includes('integer') && Number.isInteger(value));
+    return hasType && value >= (schema.minimum ?? -Infinity) && value <= (schema.maximum ?? Infinity);
   }
+
   if (typeof value !== 'string' || !types.includes('string')) return false;
   return schema.enum?.includes(value) ?? (schema.pattern === undefined || patternFor(schema.pattern).test(value));
 }
 
-const patterns = new Map<string, RegExp>();
+const compiledPatterns = new Map<string, RegExp>();
+
 function patternFor(pattern: string): RegExp {
-  const found = patterns.get(pattern) ?? new RegExp(pattern);
-  patterns.set(pattern, found);
-  return found;
+  const compiled = compiledPatterns.get(pattern) ?? new RegExp(pattern);
+  compiledPatterns.set(pattern, compiled);
+  return compiled;
 }
 
 /** Words that mean "none", as alternatives of a pattern. The last alternative matches the empty text. */
 export const NONE_SYNONYMS_PATTERN = 'none|null|nil|no|off|false|-|n/a|';
-const nothing = new RegExp(`^(${NONE_SYNONYMS_PATTERN})$`, 'i');
+const NONE_WORD = new RegExp(`^(${NONE_SYNONYMS_PATTERN})$`, 'i');
 
 /** Whether the text means "none". In place of a mapping, such a word must not be taken for a server or a folder. */
-export const isNoneWord = (text: string): boolean => nothing.test(text.trim().replace(/[,;]$/, ''));
+export const isNoneWord = (text: string): boolean => NONE_WORD.test(text.trim().replace(/[,;]$/, ''));
 
 /**
  * Converts a scalar to the canonical spelling that the schema wants.
@@ -45,14 +47,16 @@ export const isNoneWord = (text: string): boolean => nothing.test(text.trim().re
  */
 export function normalizeScalar(node: ScalarNode, reference: SchemaNode): PlainYamlValue | undefined {
   if (node.value === null) return undefined;
+
   const schema = resolveSchemaRef(reference);
   const types = schemaTypes(schema);
   const text = typeof node.value === 'string' ? node.value : node.sourceText;
-  const single = singleValue(node.value, text, schema);
+  const single = readSingleValue(node.value, text, schema);
   if (single !== undefined) return single === node.value ? undefined : single;
+
   if (types.includes('array') && schema['x-default'] === 'none' && /^none$/i.test(text.trim())) return [];
-  if (types.includes('array')) return listIn(text, resolveSchemaRef(schema.items ?? {}));
-  return types.includes('object') ? mappingIn(text, schema) : undefined;
+  if (types.includes('array')) return readList(text, resolveSchemaRef(schema.items ?? {}));
+  return types.includes('object') ? readMapping(text, schema) : undefined;
 }
 
 /**
@@ -78,102 +82,130 @@ export const grammarNameForNumericKey = ({ 'x-kind': kind, minimum }: SchemaNode
 /**
  * Kinds of values that are normalized even if the schema accepts them: its patterns also match `4.1.08` and the like.
  */
-const looselyDescribed: ReadonlySet<string> = new Set(['image', 'location', 'server', 'servers', 'version']);
+const LOOSELY_DESCRIBED_KINDS: ReadonlySet<string> = new Set(['image', 'location', 'server', 'servers', 'version']);
 
-const numeric: ReadonlySet<string> = new Set(['size', 'memory', 'share', 'portion', 'cpuset', 'owner', 'database']);
+/** Kinds of texts that YAML may read as a number. */
+const NUMBER_LIKE_KINDS: ReadonlySet<string> = new Set([
+  'size',
+  'memory',
+  'share',
+  'portion',
+  'cpuset',
+  'owner',
+  'database',
+]);
 
-function singleValue(value: string | number | boolean, text: string, schema: SchemaNode): PlainYamlValue | undefined {
+function readSingleValue(
+  value: string | number | boolean,
+  text: string,
+  schema: SchemaNode,
+): PlainYamlValue | undefined {
   const { 'x-kind': kind = '' } = schema;
   const types = schemaTypes(schema);
   const accepts = (clean: string): boolean => matchesSchemaAsWritten(clean, schema);
+
   // Always normalize an address. The schema has no pattern for addresses, because their rule gives better errors.
   if (kind === 'address') return typeof value === 'string' ? (normalizeValueOfKind(kind, text) ?? value) : undefined;
-  if (matchesSchemaAsWritten(value, schema) && !looselyDescribed.has(kind)) return value;
+  if (matchesSchemaAsWritten(value, schema) && !LOOSELY_DESCRIBED_KINDS.has(kind)) return value;
+
   if (types.includes('boolean')) {
     const truth = normalizeValueOfKind('truth', text);
     if (truth !== undefined) return types.includes('object') && truth === 'false' ? 'none' : truth === 'true';
   }
+
   if (types.includes('integer') || types.includes('number')) {
     const isNumber = (clean: string): boolean => matchesSchemaAsWritten(Number(clean), schema);
-    const read = normalizeValueOfKind(grammarNameForNumericKey(schema), text, isNumber);
-    if (read !== undefined) return Number(read);
+    const number = normalizeValueOfKind(grammarNameForNumericKey(schema), text, isNumber);
+    if (number !== undefined) return Number(number);
     if (!types.includes('string')) return undefined;
   }
-  if (schema.enum !== undefined) return wordIn(text, schema);
+
+  if (schema.enum !== undefined) return readWord(text, schema);
   if (schema.pattern === '^none$') return isNoneWord(text) || text === '0' ? 'none' : undefined;
+
   // Do not turn a boolean or a number into text, except for kinds that can look like a number, such as a size.
-  if (typeof value === 'boolean' || (typeof value === 'number' && !numeric.has(kind))) return undefined;
-  const read = normalizeValueOfKind(kind, text, accepts);
-  if (read !== undefined) return read;
+  if (typeof value === 'boolean' || (typeof value === 'number' && !NUMBER_LIKE_KINDS.has(kind))) return undefined;
+  const normalized = normalizeValueOfKind(kind, text, accepts);
+  if (normalized !== undefined) return normalized;
+
   const bare = trimQuotesAndSeparators(text, kind);
-  return types.includes('string') && !types.includes('object') && schema.pattern !== undefined && accepts(bare)
-    ? bare
-    : undefined;
+  const isTextWithPattern = types.includes('string') && !types.includes('object') && schema.pattern !== undefined;
+  return isTextWithPattern && accepts(bare) ? bare : undefined;
 }
 
 /** The words that are accepted in place of `follower` under `fe`, as alternatives of a regular expression. */
 export const FOLLOWER_SYNONYMS_PATTERN = 'yes|on|true|fe|frontend|voter';
 
-function wordIn(text: string, schema: SchemaNode): string | undefined {
+function readWord(text: string, schema: SchemaNode): string | undefined {
   const word = trimQuotesAndSeparators(text).toLowerCase();
-  const same = schema.enum?.find(one => one.toLowerCase() === word);
-  if (same !== undefined || schema !== schemaDefinitions.fe) return same;
+  const allowedWord = schema.enum?.find(allowed => allowed.toLowerCase() === word);
+  if (allowedWord !== undefined || schema !== schemaDefinitions.fe) return allowedWord;
+
   if (isNoneWord(word) || word === '0') return 'none';
   return word === '1' || FOLLOWER_SYNONYMS_PATTERN.split('|').includes(word) ? 'follower' : undefined;
 }
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
-function listIn(text: string, item: SchemaNode): PlainYamlValue | undefined {
+function readList(text: string, item: SchemaNode): PlainYamlValue | undefined {
   // Refuse a text that contains a `#` comment: in a YAML block scalar, its words would become entries of the list.
   if (isNoneWord(text) || /(^|\s)#/.test(text)) return undefined;
+
   // Do not split at the comma before `medium:` or `capacity:`, because StarRocks writes `/disk1,medium:SSD;/disk2`.
   const parts = text
     .replaceAll(/,\s*(medium|capacity)\s*:\s*/gi, (_, key: string) => `,${key.toLowerCase()}:`)
     .split(/[\s;]|,(?!(?:medium|capacity):)/)
     .filter(part => part !== '');
-  const found = parts.map(part => entryIn(part, item));
-  return found.length === 0 || found.includes(undefined) ? undefined : found.filter(one => one !== undefined);
+
+  const entries = parts.map(part => readListEntry(part, item));
+  const isWhollyRead = entries.length > 0 && !entries.includes(undefined);
+  return isWhollyRead ? entries.filter(entry => entry !== undefined) : undefined;
 }
 
-function entryIn(part: string, item: SchemaNode): PlainYamlValue | undefined {
-  const single = schemaTypes(item).includes('string') ? singleValue(part, part, item) : undefined;
-  return single ?? (schemaTypes(item).includes('string') ? undefined : mappingIn(part, item));
+function readListEntry(part: string, item: SchemaNode): PlainYamlValue | undefined {
+  return schemaTypes(item).includes('string') ? readSingleValue(part, part, item) : readMapping(part, item);
 }
 
 /** Expands the short form of a mapping, such as `bastion: jump.internal` or `be: 2`. */
-function mappingIn(text: string, schema: SchemaNode): PlainYamlValue | undefined {
+function readMapping(text: string, schema: SchemaNode): PlainYamlValue | undefined {
   const { properties = {}, required = [] } = schema;
   const { count } = properties;
-  if (count !== undefined) return countIn(text, count);
-  const [key = '', ...others] = required;
+  if (count !== undefined) return readCount(text, count);
+
+  const [key = '', ...otherKeys] = required;
   const inner = properties[key];
-  if (inner === undefined || others.length > 0 || key === 'address' || isNoneWord(text)) return undefined;
-  if (schema === schemaDefinitions.storage.items) return folderIn(text, schema);
-  const described = resolveSchemaRef(inner);
-  const value = singleValue(text, text, described);
-  return value === undefined || !matchesSchemaAsWritten(value, described) || /^(yes|true|on|\d+)$/i.test(text.trim())
-    ? undefined
-    : { [key]: value };
+  if (inner === undefined || otherKeys.length > 0 || key === 'address' || isNoneWord(text)) return undefined;
+  if (schema === schemaDefinitions.storage.items) return readFolder(text, schema);
+
+  const keySchema = resolveSchemaRef(inner);
+  const value = readSingleValue(text, text, keySchema);
+  if (value === undefined || !matchesSchemaAsWritten(value, keySchema)) return undefined;
+
+  const isYesOrCount = /^(yes|true|on|\d+)$/i.test(text.trim());
+  return isYesOrCount ? undefined : { [key]: value };
 }
 
-function countIn(text: string, schema: SchemaNode): PlainYamlValue | undefined {
+function readCount(text: string, schema: SchemaNode): PlainYamlValue | undefined {
   if (/^(yes|true|on)$/i.test(text.trim())) return {};
   const count = Number(normalizeValueOfKind('whole', text));
   return matchesSchemaAsWritten(count, schema) ? { count } : undefined;
 }
 
 /** Reads a data folder as `storage_root_path` of a BE has it: `/disk1,medium:SSD`. */
-function folderIn(text: string, folder: SchemaNode): PlainYamlValue | undefined {
+function readFolder(text: string, folder: SchemaNode): PlainYamlValue | undefined {
   const [path = '', ...settings] = text.split(',').map(part => part.trim());
   const entries = [['path', path], ...settings.map(setting => setting.split(/\s*:\s*/))];
-  if (entries.some(entry => entry.length > 2) || new Set(entries.map(([key]) => key)).size < entries.length)
-    return undefined;
-  const read = entries.map(([key = '', value = '']): [string, PlainYamlValue | undefined] => {
+  const hasDuplicateKey = new Set(entries.map(([key]) => key)).size < entries.length;
+  if (hasDuplicateKey || entries.some(entry => entry.length > 2)) return undefined;
+
+  const values: Record<string, PlainYamlValue> = {};
+  for (const [key = '', written = ''] of entries) {
     const schema = schemaOfKey(folder, key);
-    return [key, schema === undefined ? undefined : singleValue(value, value, resolveSchemaRef(schema))];
-  });
-  const known = read.flatMap(([key, value]): [string, PlainYamlValue][] => (value === undefined ? [] : [[key, value]]));
-  return known.length === read.length ? Object.fromEntries(known) : undefined;
+    const value = schema === undefined ? undefined : readSingleValue(written, written, resolveSchemaRef(schema));
+    if (value === undefined) return undefined;
+    values[key] = value;
+  }
+
+  return values;
 }
 
 /** Returns a value as one line of YAML that is valid anywhere in cluster.yaml. */
@@ -186,8 +218,10 @@ export function toInlineYaml(value: PlainYamlValue): string {
 }
 
 /** Returns the number or boolean that the text spells exactly, so that YAML needs no quotes; otherwise the text. */
-export const parseScalar = (text: string): PlainYamlValue =>
-  text === 'true' || text === 'false' ? text === 'true' : text === String(Number(text)) ? Number(text) : text;
+export function parseScalar(text: string): PlainYamlValue {
+  if (text === 'true' || text === 'false') return text === 'true';
+  return text === String(Number(text)) ? Number(text) : text;
+}
 
 export const isPlainYamlList = (value: PlainYamlValue): value is readonly PlainYamlValue[] => Array.isArray(value);
 

@@ -35,29 +35,35 @@ export const editorSchema = (keys: KeysSchema): Json => ({
   ...withForms(keys),
   $schema: keys.$schema,
   $id: keys.$id,
-  definitions: Object.fromEntries(Object.entries(keys.definitions).map(([name, one]) => [name, withForms(one)])),
+  definitions: Object.fromEntries(
+    Object.entries(keys.definitions).map(([name, definition]) => [name, withForms(definition)]),
+  ),
 });
 
 function withForms(node: SchemaNode): Json {
   if (node.$ref !== undefined) return { ...node };
+
   const { properties, items, 'x-edit': _edit, 'x-kind': _kind, ...rest } = node;
   const inner = {
     ...(properties === undefined ? {} : { properties: withFormerNames(properties) }),
     ...(items === undefined ? {} : { items: withForms(items) }),
   };
-  if (allowsEmptyMapping(node)) return { ...rest, ...inner, ...emptyOrPasted(node) };
+  if (allowsEmptyMapping(node)) return { ...rest, ...inner, ...emptyOrPastedSchema(node) };
+
   const forms = formsOf(node);
   if (forms.length === 0) return { ...rest, ...inner };
-  const about = Object.entries(rest).filter(([key]) => DESCRIPTIVE_KEYWORDS.has(key));
-  const value = Object.entries(rest).filter(([key]) => !DESCRIPTIVE_KEYWORDS.has(key));
-  return { ...Object.fromEntries(about), anyOf: [{ ...Object.fromEntries(value), ...inner }, ...forms] };
+
+  const descriptive = Object.entries(rest).filter(([key]) => DESCRIPTIVE_KEYWORDS.has(key));
+  const restrictive = Object.entries(rest).filter(([key]) => !DESCRIPTIVE_KEYWORDS.has(key));
+  return { ...Object.fromEntries(descriptive), anyOf: [{ ...Object.fromEntries(restrictive), ...inner }, ...forms] };
 }
 
 function withFormerNames(properties: Readonly<Record<string, SchemaNode>>): Json {
-  const former = [...renamedKeys].flatMap(([name, today]) => {
-    const node = Object.hasOwn(properties, today) ? properties[today] : undefined;
-    return node === undefined ? [] : [[name, { ...withForms(node), deprecationMessage: `Write \`${today}\`.` }]];
+  const former = [...renamedKeys].flatMap(([name, presentName]) => {
+    const node = Object.hasOwn(properties, presentName) ? properties[presentName] : undefined;
+    return node === undefined ? [] : [[name, { ...withForms(node), deprecationMessage: `Write \`${presentName}\`.` }]];
   });
+
   return Object.fromEntries([...Object.entries(properties).map(([name, node]) => [name, withForms(node)]), ...former]);
 }
 
@@ -70,49 +76,49 @@ const stringSchema = (pattern?: string): Json => ({
 /**
  * Returns the schema for a key such as `fe_conf:`, which may also be empty, or hold the pasted lines of a conf file.
  */
-const emptyOrPasted = ({ 'x-kind': kind = '' }: SchemaNode): Json =>
+const emptyOrPastedSchema = ({ 'x-kind': kind = '' }: SchemaNode): Json =>
   isSettingsKind(kind) || kind === 'environment'
     ? { type: ['object', 'null', 'string'], pattern: '^$|[=:]' }
     : { type: ['object', 'null'] };
 
 /** Returns a schema for each other spelling of a value that the compiler accepts. */
 function formsOf(node: SchemaNode): Json[] {
+  if (node.enum !== undefined) return formsOfWords(node.enum);
+
   const { 'x-kind': kind = '' } = node;
   const types = schemaTypes(node);
-  const isSingle = !types.includes('object') && !types.includes('array');
-  const truth = types.includes('boolean')
+  if (types.includes('integer') || types.includes('number'))
+    return [stringSchema(regexSourceForValueKind(grammarNameForNumericKey(node))), ...fractionForms(kind)];
+
+  const booleanForms = types.includes('boolean')
     ? [stringSchema(regexSourceForValueKind('truth')), { type: 'integer', enum: [0, 1] }]
     : [];
-  if (node.enum !== undefined)
-    return [
-      stringSchema(
-        patternAllowingSurroundingQuotes(
-          caseInsensitivePattern([...node.enum, FOLLOWER_SYNONYMS_PATTERN, '0|1', NONE_SYNONYMS_PATTERN].join('|')),
-        ),
-      ),
-      { type: ['boolean', 'integer'] },
-    ];
-  const fractions = ['share', 'portion'].includes(kind)
-    ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }]
-    : [];
-  if (types.includes('integer') || types.includes('number'))
-    return [stringSchema(regexSourceForValueKind(grammarNameForNumericKey(node))), ...fractions];
-  if (isSingle && node.pattern !== undefined) {
-    const bytes = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];
-    const counted = ['cpuset', 'owner', 'database'].includes(kind) ? [{ type: 'integer' }] : [];
-    // Every text may have blanks around it, or run over several lines.
-    const form =
-      regexSourceForValueKind(kind) ?? patternAllowingSurroundingQuotes(node.pattern.replace(/^\^|\$$/g, ''));
-    return [...truth, stringSchema(kind === 'host_key' ? undefined : form), ...fractions, ...bytes, ...counted];
-  }
+  const isScalar = !types.includes('object') && !types.includes('array');
+  if (isScalar && node.pattern !== undefined) return [...booleanForms, ...formsOfText(kind, node.pattern)];
+
   // A list may be written as one text, and a mapping as the value of its only required key.
-  if (types.includes('array')) return [stringSchema()];
-  if (
-    types.includes('object') &&
-    node.properties !== undefined &&
-    !types.includes('string') &&
-    node.required?.length === 1
-  )
-    return [stringSchema()];
-  return node.pattern === '^none$' ? [stringSchema(), { type: ['boolean', 'integer'] }] : truth;
+  const hasOneRequiredKey = types.includes('object') && node.properties !== undefined && node.required?.length === 1;
+  if (types.includes('array') || (hasOneRequiredKey && !types.includes('string'))) return [stringSchema()];
+
+  return node.pattern === '^none$' ? [stringSchema(), { type: ['boolean', 'integer'] }] : booleanForms;
 }
+
+function formsOfWords(words: readonly string[]): Json[] {
+  const alternatives = [...words, FOLLOWER_SYNONYMS_PATTERN, '0|1', NONE_SYNONYMS_PATTERN].join('|');
+  return [
+    stringSchema(patternAllowingSurroundingQuotes(caseInsensitivePattern(alternatives))),
+    { type: ['boolean', 'integer'] },
+  ];
+}
+
+function formsOfText(kind: string, pattern: string): Json[] {
+  const byteCounts = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];
+  const integers = ['cpuset', 'owner', 'database'].includes(kind) ? [{ type: 'integer' }] : [];
+  // Every text may have blanks around it, or run over several lines.
+  const form = regexSourceForValueKind(kind) ?? patternAllowingSurroundingQuotes(pattern.replace(/^\^|\$$/g, ''));
+
+  return [stringSchema(kind === 'host_key' ? undefined : form), ...fractionForms(kind), ...byteCounts, ...integers];
+}
+
+const fractionForms = (kind: string): Json[] =>
+  ['share', 'portion'].includes(kind) ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];

@@ -31,18 +31,21 @@ export type FormatResult =
 export function formatClusterYaml(input: Parameters<typeof readCluster>[0], propose = cleanForm): FormatResult {
   const before = readCluster(input);
   const { text, findings } = decodeClusterFile(input.text);
-  const fails = { outcome: 'fails', text, errors: errorsOf(before) } as const;
+  const failure = { outcome: 'fails', text, errors: errorsOf(before) } as const;
   // After an error of size or encoding, the decoded text does not match the bytes and must not be written back.
-  if (findings.some(({ code }) => code.startsWith('E_'))) return fails;
+  if (findings.some(({ code }) => code.startsWith('E_'))) return failure;
+
   const clean = propose(text, before.spellingFixes);
   const after = clean.text === text ? before : readCluster({ ...input, text: clean.text });
   if (before.cluster !== null && meaningOf(before) !== meaningOf(after)) return { outcome: 'would differ' };
   if (after.cluster !== null) return { outcome: 'proven', ...clean };
-  const known = new Set(fails.errors.map(({ code }) => code));
+
+  const knownCodes = new Set(failure.errors.map(({ code }) => code));
   const errors = errorsOf(after);
   // Blame the formatting only for new kinds of errors. Expanding an address range can reveal one, such as a duplicate
   // address.
-  return errors.every(({ code }) => known.has(code)) ? fails : { outcome: 'would fail', text: clean.text, errors };
+  const hasNewError = errors.some(({ code }) => !knownCodes.has(code));
+  return hasNewError ? { outcome: 'would fail', text: clean.text, errors } : failure;
 }
 
 const errorsOf = ({ diagnostics }: ClusterYamlReadResult): Diagnostic[] =>
@@ -56,11 +59,12 @@ const meaningOf = ({ cluster, root }: ClusterYamlReadResult): string =>
 export const formatClusterYamlWithoutVerifying = (text: string): string =>
   cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).spellingFixes).text;
 
-function cleanForm(text: string, taken: readonly ValueSpellingFix[]): { text: string; passes: FormatPass[] } {
-  const values = { text, edits: taken.map(one => cleanEdit(text, one)) };
-  const withValues = applyEdits(text, values.edits);
-  const machines = { text: withValues, edits: expandHostRanges(withValues) };
-  return { text: applyEdits(withValues, machines.edits), passes: [values, machines] };
+function cleanForm(text: string, fixes: readonly ValueSpellingFix[]): { text: string; passes: FormatPass[] } {
+  const valuePass = { text, edits: fixes.map(fix => cleanEdit(text, fix)) };
+  const withValues = applyEdits(text, valuePass.edits);
+
+  const rangePass = { text: withValues, edits: expandHostRanges(withValues) };
+  return { text: applyEdits(withValues, rangePass.edits), passes: [valuePass, rangePass] };
 }
 
 function cleanEdit(text: string, { at: { start, end }, canonicalYaml }: ValueSpellingFix): TextEdit {
@@ -83,21 +87,26 @@ function expandHostRanges(text: string): TextEdit[] {
 
 function expandRangeEntry(text: string, list: YamlNode, entry: YamlNode): TextEdit[] {
   const address = textValue(entry) ?? textValue(childNode(entry, 'address'));
-  const several = address && expandAddressRange(address.value);
-  if (address === undefined || several === undefined) return [];
+  const machines = address && expandAddressRange(address.value);
+  if (address === undefined || machines === undefined) return [];
+
   const { start } = entry.at;
   // Skip a range with an anchor: afterwards, its aliases would refer to only one of the machines.
-  if ([start, address.at.start].some(at => /&\S+ +$/.test(lineBefore(text, at)))) return [];
+  const hasAnchor = [start, address.at.start].some(offset => /&\S+ +$/.test(lineBefore(text, offset)));
+  if (hasAnchor) return [];
+
   const before = lineBefore(text, start);
   const isFlow = text.charAt(list.at.start) === '[';
   if (!isFlow && !/^ *- +$/.test(before)) return [];
-  const [head, tail] = [text.slice(start, address.at.start), text.slice(address.at.end, entry.at.end).trimEnd()];
+
+  const head = text.slice(start, address.at.start);
+  const tail = text.slice(address.at.end, entry.at.end).trimEnd();
   const separator = isFlow ? ', ' : `${lineEndBefore(text, start)}${before}`;
-  const entries = several.map(one => `${head}${one}${tail}`);
+  const entries = machines.map(machine => `${head}${machine}${tail}`);
   return [{ from: start, to: address.at.end + tail.length, text: entries.join(separator) }];
 }
 
-const lineBefore = (text: string, at: number): string => text.slice(text.lastIndexOf('\n', at - 1) + 1, at);
+const lineBefore = (text: string, offset: number): string => text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset);
 
-const lineEndBefore = (text: string, at: number): string =>
-  text.charAt(text.lastIndexOf('\n', at) - 1) === '\r' ? '\r\n' : '\n';
+const lineEndBefore = (text: string, offset: number): string =>
+  text.charAt(text.lastIndexOf('\n', offset) - 1) === '\r' ? '\r\n' : '\n';

@@ -7,9 +7,8 @@
 import { ENV_NAME_PATTERN } from '../rules/secret-detection.ts';
 import { parseIpAddress, parseMachineAddress } from './address.ts';
 
-const mebi = 1024;
 /** KiB per unit. Counted in KiB, every realistic size is an exact number. */
-const KIB_PER_UNIT: Readonly<Record<string, number>> = { K: 1, M: mebi, G: mebi ** 2, T: mebi ** 3 };
+const KIB_PER_UNIT: Readonly<Record<string, number>> = { K: 1, M: 1024, G: 1024 ** 2, T: 1024 ** 3 };
 
 /**
  * Converts an amount of memory or disk to StarRocks' spelling: a whole number with `T`, `G` or `M`.
@@ -19,11 +18,12 @@ const KIB_PER_UNIT: Readonly<Record<string, number>> = { K: 1, M: mebi, G: mebi 
 function normalizeSize(amount: string, unit: string, accepts: (text: string) => boolean): string | undefined {
   const kibibytes = Number(amount) * (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024);
   const units = ['T', 'G', 'M'].map(name => ({ name, count: kibibytes / (KIB_PER_UNIT[name] ?? 1) }));
+
   // The unit that the user chose stays: 1024G is not written as 1T.
-  const own = units.filter(({ name }) => name === unit.charAt(0).toUpperCase());
-  const whole = [...own, ...units].filter(({ count }) => Number.isInteger(count));
-  const least = units.filter(({ name, count }) => name === 'M' && count >= 1);
-  return [...whole, ...least].map(({ name, count }) => `${Math.floor(count)}${name}`).find(accepts);
+  const inWrittenUnit = units.filter(({ name }) => name === unit.charAt(0).toUpperCase());
+  const exact = [...inWrittenUnit, ...units].filter(({ count }) => Number.isInteger(count));
+  const roundedToMebibytes = units.filter(({ name, count }) => name === 'M' && count >= 1);
+  return [...exact, ...roundedToMebibytes].map(({ name, count }) => `${Math.floor(count)}${name}`).find(accepts);
 }
 
 /** Returns the bytes of an amount with the unit `K`, `M`, `G` or `T`, or '' for bytes. They may have a fraction. */
@@ -36,7 +36,7 @@ function multiplyDecimal(amount: string, factor: number): number {
   return (Number(whole + fraction) * factor) / 10 ** fraction.length;
 }
 
-const durations: readonly (readonly [unit: string, milliseconds: number])[] = [
+const TIME_UNITS: readonly (readonly [unit: string, milliseconds: number])[] = [
   ['ms|msecs?|millis|milliseconds?', 1],
   ['s|secs?|seconds?', 1000],
   ['m|mins?|minutes?', 60_000],
@@ -50,19 +50,20 @@ const durations: readonly (readonly [unit: string, milliseconds: number])[] = [
 export const caseInsensitivePattern = (pattern: string): string =>
   pattern.replaceAll(/[a-z]/gi, letter => `[${letter.toUpperCase()}${letter.toLowerCase()}]`);
 
-const DURATION_PART = `(?:(?:[0-9]+(?:\\.[0-9]+)?|\\.[0-9]+) *(?:${caseInsensitivePattern(durations.map(([unit]) => unit).join('|'))}))`;
+const DURATION_PART = `(?:(?:[0-9]+(?:\\.[0-9]+)?|\\.[0-9]+) *(?:${caseInsensitivePattern(TIME_UNITS.map(([unit]) => unit).join('|'))}))`;
 
 /** Matches a duration such as `5m`, `1h30m` or `90 seconds`. */
-const durationPattern = `${DURATION_PART}(?: *${DURATION_PART})*`;
-const duration = new RegExp(`^ *${durationPattern} *$`);
+const DURATION_PATTERN = `${DURATION_PART}(?: *${DURATION_PART})*`;
+const DURATION = new RegExp(`^ *${DURATION_PATTERN} *$`);
 
 /** Returns the milliseconds of a text such as `5m` or `1h 30min`, or undefined for one without units. */
 export function parseDurationMs(text: string): number | undefined {
-  if (!duration.test(text)) return undefined;
+  if (!DURATION.test(text)) return undefined;
+
   const parts = [...text.matchAll(/([\d.]+) *([a-z]+)/gi)];
   return parts.reduce((sum, [, amount = '', unit = '']) => {
-    const [, length = 0] = durations.find(([names]) => new RegExp(`^(?:${names})$`, 'i').test(unit)) ?? [];
-    return sum + multiplyDecimal(amount, length);
+    const [, unitMs = 0] = TIME_UNITS.find(([names]) => new RegExp(`^(?:${names})$`, 'i').test(unit)) ?? [];
+    return sum + multiplyDecimal(amount, unitMs);
   }, 0);
 }
 
@@ -73,9 +74,10 @@ export function parseDurationMs(text: string): number | undefined {
 function normalizePeriod(text: string, accepts: (text: string) => boolean): string | undefined {
   // Refuse a capital `M` as ambiguous: it may mean months as well as minutes.
   if (/[\d ]M(?![A-Za-z])/.test(text)) return undefined;
+
   // The unit that the user chose stays: 7 days are not written as 1w.
-  const own = /([hdwy])[a-z]*$/i.exec(text)?.slice(1, 2) ?? [];
-  return [...own, 'd', 'h']
+  const writtenUnit = /([hdwy])[a-z]*$/i.exec(text)?.slice(1, 2) ?? [];
+  return [...writtenUnit, 'd', 'h']
     .map(unit => ({
       unit: unit.toLowerCase(),
       count: (parseDurationMs(text) ?? 0) / (parseDurationMs(`1${unit}`) ?? 1),
@@ -93,24 +95,24 @@ type FormReader = (groups: readonly string[], accepts: (text: string) => boolean
  */
 type Form = readonly [pattern: string, read: FormReader];
 
-const number = '([0-9]+(?:\\.[0-9]+)?)';
+const AMOUNT_PATTERN = '([0-9]+(?:\\.[0-9]+)?)';
 
 /** An amount and its unit. */
-const withUnit = [
-  `${number} *([KMGTkmgt])[Ii]?[Bb]?`,
-  `${number} *(${caseInsensitivePattern('kilo|mega|giga|tera|kibi|mebi|gibi|tebi')})${caseInsensitivePattern('bytes?')}`,
+const AMOUNT_WITH_UNIT_PATTERNS = [
+  `${AMOUNT_PATTERN} *([KMGTkmgt])[Ii]?[Bb]?`,
+  `${AMOUNT_PATTERN} *(${caseInsensitivePattern('kilo|mega|giga|tera|kibi|mebi|gibi|tebi')})${caseInsensitivePattern('bytes?')}`,
 ];
 
-const sizeWithUnit = withUnit.map(
+const SIZE_WITH_UNIT_FORMS = AMOUNT_WITH_UNIT_PATTERNS.map(
   (pattern): Form => [pattern, ([amount = '', unit = ''], accepts) => normalizeSize(amount, unit, accepts)],
 );
 
 /** A number without a unit counts as bytes only from seven digits on. With fewer, the unit is ambiguous. */
-const inBytes = '([0-9]{7,16}) *[Bb]?';
+const BYTE_COUNT_PATTERN = '([0-9]{7,16}) *[Bb]?';
 
-const size: readonly Form[] = [
-  ...sizeWithUnit,
-  [inBytes, ([amount = ''], accepts) => normalizeSize(amount, '', accepts)],
+const SIZE_FORMS: readonly Form[] = [
+  ...SIZE_WITH_UNIT_FORMS,
+  [BYTE_COUNT_PATTERN, ([amount = ''], accepts) => normalizeSize(amount, '', accepts)],
 ];
 
 /**
@@ -120,14 +122,14 @@ const size: readonly Form[] = [
 const mayBeKibibytes = (count: number): boolean => count < 3 * 2 ** 30 && count % 2 ** 20 !== 0;
 
 /** A comma-separated list. Blanks are allowed only around its separators. */
-const listOf = (entry: string, signs: RegExp): Form => [
+const listForm = (entry: string, separators: RegExp): Form => [
   `(${entry}(?: *, *${entry})*)`,
-  ([list = '']) => list.replaceAll(signs, '$1'),
+  ([list = '']) => list.replaceAll(separators, '$1'),
 ];
 
 const PERIODS: Readonly<Record<string, string>> = { hourly: '1h', daily: '1d', nightly: '1d', weekly: '1w' };
 
-const whole: readonly Form[] = [
+const WHOLE_NUMBER_FORMS: readonly Form[] = [
   // At most two zeros after the point, because many countries write thirteen thousand as `13.000`.
   ['\\+?([0-9]+(?:_[0-9]{3,4})*)(?:\\.0{1,2})?', ([digits = '']) => plainNumber(digits)],
   ['(0x[0-9A-Fa-f]+|0o[0-7]+)', ([digits = '']) => String(Number(digits))],
@@ -139,23 +141,23 @@ const whole: readonly Form[] = [
   ['-1', () => '-1'],
 ];
 
-const fraction: Form = ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`];
-const percentage: Form = [
+const FRACTION_FORM: Form = ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`];
+const PERCENTAGE_FORM: Form = [
   `([0-9]+)(?:\\.0+)? *(?:%|${caseInsensitivePattern('percent')})`,
   ([percent = '']) => `${Number(percent)}%`,
 ];
 
-const kinds = {
+const KINDS = {
   truth: [
     [caseInsensitivePattern('(yes|on|y|true|enabled?|1)'), () => 'true'],
     [caseInsensitivePattern('(no|off|n|false|disabled?|0)'), () => 'false'],
   ],
-  whole,
-  limit: [...whole, [caseInsensitivePattern('unlimited|infinity'), () => '-1']],
+  whole: WHOLE_NUMBER_FORMS,
+  limit: [...WHOLE_NUMBER_FORMS, [caseInsensitivePattern('unlimited|infinity'), () => '-1']],
   seconds: [
-    ...whole,
+    ...WHOLE_NUMBER_FORMS,
     [
-      `(${durationPattern})`,
+      `(${DURATION_PATTERN})`,
       ([text = '']) => {
         const seconds = (parseDurationMs(text) ?? 0) / 1000;
         return Number.isInteger(seconds) ? String(seconds) : undefined;
@@ -163,20 +165,20 @@ const kinds = {
     ],
   ],
   period: [
-    [`(${durationPattern})`, ([text = ''], accepts) => normalizePeriod(text, accepts)],
+    [`(${DURATION_PATTERN})`, ([text = ''], accepts) => normalizePeriod(text, accepts)],
     [`@?(${caseInsensitivePattern(Object.keys(PERIODS).join('|'))})`, ([word = '']) => PERIODS[word.toLowerCase()]],
   ],
-  size,
+  size: SIZE_FORMS,
   /** The memory of a whole machine. */
   memory: [
-    ...sizeWithUnit,
+    ...SIZE_WITH_UNIT_FORMS,
     [
-      inBytes,
+      BYTE_COUNT_PATTERN,
       ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : normalizeSize(count, '', accepts)),
     ],
   ],
   /** A size that is converted to an exact number of bytes. */
-  bytes: [...withUnit, '([0-9]+) *[Bb]'].map(
+  bytes: [...AMOUNT_WITH_UNIT_PATTERNS, '([0-9]+) *[Bb]'].map(
     (pattern): Form => [
       pattern,
       ([amount = '', unit = '']) =>
@@ -189,8 +191,8 @@ const kinds = {
     ['([0-9]+)m', ([count]) => String(Number(count) / 1000)],
   ],
   /** A count, or a share of all. */
-  portion: [...whole, percentage, fraction],
-  share: [percentage, fraction, ...size],
+  portion: [...WHOLE_NUMBER_FORMS, PERCENTAGE_FORM, FRACTION_FORM],
+  share: [PERCENTAGE_FORM, FRACTION_FORM, ...SIZE_FORMS],
   path: [['(?:file://)?(/.*)', ([path = '']) => path]],
   variable: [
     [`\\$?(${ENV_NAME_PATTERN})`, ([name = '']) => name],
@@ -244,8 +246,8 @@ const kinds = {
   ],
   address: [['(.*)', ([text = '']) => parseMachineAddress(text)]],
   /** CPUs or NUMA nodes, as Docker takes them. */
-  cpuset: [listOf('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
-  servers: [listOf('[A-Za-z0-9_.:-]+', / *(,) */g)],
+  cpuset: [listForm('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
+  servers: [listForm('[A-Za-z0-9_.:-]+', / *(,) */g)],
   /** A numeric user id with an optional group id, such as `1000:1000`. */
   owner: [['([0-9]+)(?: *: *([0-9]+))?', ([user, group]) => (group === undefined ? user : `${user}:${group}`)]],
   registry: [
@@ -260,14 +262,14 @@ const kinds = {
 
 const plainNumber = (digits: string): string => digits.replaceAll(/[_,]/g, '').replace(/^0+(?=\d)/, '');
 
-const forms: ReadonlyMap<string, readonly Form[]> = new Map(Object.entries(kinds));
+const FORMS_BY_KIND: ReadonlyMap<string, readonly Form[]> = new Map(Object.entries(KINDS));
 const formRegExps = new Map<string, RegExp>();
 
 /**
  * Returns patterns for the stray quotes, commas and blanks before and after a pasted value. Around a variable name only
  * blanks are allowed, because a quoted text may be the secret itself rather than its name.
  */
-const delimiterPatterns = (kind: string): readonly [before: string, behind: string] =>
+const delimiterPatterns = (kind: string): readonly [before: string, after: string] =>
   kind === 'variable' ? ['\\s*', '\\s*'] : ['[\\s"\']*', '[\\s"\',;]*'];
 
 /** Removes the quotes, commas and blanks around a value that was copied from another format. */
@@ -288,21 +290,24 @@ export function normalizeValueOfKind(
   accepts: (text: string) => boolean = () => true,
 ): string | undefined {
   if (text.length > MAX_VALUE_LENGTH) return undefined;
+
   const bare = trimQuotesAndSeparators(text, kind);
-  for (const [pattern, read] of forms.get(kind) ?? []) {
+  for (const [pattern, read] of FORMS_BY_KIND.get(kind) ?? []) {
     const form = formRegExps.get(pattern) ?? new RegExp(`^${pattern}$`);
     formRegExps.set(pattern, form);
+
     const match = form.exec(bare);
     const clean = match === null ? undefined : read(match.slice(1), accepts);
     if (clean !== undefined && accepts(clean)) return clean;
   }
+
   return undefined;
 }
 
 /** Returns a pattern for all texts that `normalizeValueOfKind` may take, or undefined for a kind that takes any. */
 export const regexSourceForValueKind = (kind: string): string | undefined => {
-  const all = forms.get(kind)?.map(([pattern]) => pattern);
-  return all === undefined ? undefined : patternAllowingSurroundingQuotes(all.join('|'), kind);
+  const patterns = FORMS_BY_KIND.get(kind)?.map(([pattern]) => pattern);
+  return patterns === undefined ? undefined : patternAllowingSurroundingQuotes(patterns.join('|'), kind);
 };
 
 /** Anchors a pattern, and allows the characters around it that `trimQuotesAndSeparators` removes. */
