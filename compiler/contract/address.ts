@@ -3,10 +3,11 @@
  * IPv6 address, or a host name (StarRocks' FQDN mode). StarRocks compares addresses as text, and so does this program.
  */
 
-const label = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?';
-const name = new RegExp(`^(?=.{1,253}$)(${label}\\.)*${label}$`);
+const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?';
+const HOST_NAME = new RegExp(`^(?=.{1,253}$)(${LABEL}\\.)*${LABEL}$`);
+
 /** Whether the text is a valid host name for /etc/hosts. */
-export const isHostName = (text: string): boolean => name.test(text);
+export const isHostName = (text: string): boolean => HOST_NAME.test(text);
 
 /** Only numbers, such as `1.10-12` or `10-12`; or two numbers first and no word last, such as `10.0.0.1a` or `10.0.0.x`. */
 const MISTYPED_ADDRESS = /^(\d[\d_-]*\.[\d._-]+|\d{1,3}-\d{1,3}|\d+\.\d+\.(.*\.)?(x+|(?![a-z]{2})[^.]+))$/i;
@@ -23,25 +24,27 @@ export const isHostNameRatherThanIp = (address: string): boolean => !/^[\d.]+$|:
 /** Whether a valid address is an IPv6 address. */
 export const isIpv6 = (address: string): boolean => address.includes(':');
 
-const byte = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
-const ipv4 = new RegExp(`^${byte}\\.${byte}\\.${byte}\\.${byte}$`);
+const OCTET = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const IPV4 = new RegExp(`^${OCTET}\\.${OCTET}\\.${OCTET}\\.${OCTET}$`);
 
 /** Returns the four numbers of an IPv4 address, or undefined for any other form, such as one with leading zeros. */
 export function parseIpv4(text: string): readonly [number, number, number, number] | undefined {
-  const parts = ipv4.exec(text);
+  const parts = IPV4.exec(text);
   return parts === null ? undefined : [Number(parts[1]), Number(parts[2]), Number(parts[3]), Number(parts[4])];
 }
 
-export const isIpv4 = (text: string): boolean => ipv4.test(text);
+export const isIpv4 = (text: string): boolean => IPV4.test(text);
 
 /**
  * Returns an IPv6 address in the short lower-case form of RFC 5952, by which an FE and a BE call themselves.
  * @returns undefined for any other text
  */
-export const shortIpv6 = (text: string): string | undefined =>
-  /^[\da-f:.]{2,45}$/i.test(text) && URL.canParse(`http://[${text}]`)
-    ? new URL(`http://[${text}]`).hostname.slice(1, -1)
-    : undefined;
+export function shortIpv6(text: string): string | undefined {
+  if (!/^[\da-f:.]{2,45}$/i.test(text)) return undefined;
+
+  const url = `http://[${text}]`;
+  return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : undefined;
+}
 
 /** Puts an IPv6 address in brackets, for a URL or before a port. Other addresses stay as they are. */
 export const bracketIpv6 = (address: string): string => (isIpv6(address) ? `[${address}]` : address);
@@ -66,10 +69,10 @@ export const generatedHostFolderPath = (address: string): string => `hosts/${add
 
 /** Splits a path below generated/ into the machine and the path in its folder; undefined for a file of no machine. */
 export function splitHostFilePath(path: string): { readonly address: string; readonly path: string } | undefined {
-  const [, folder, below] = /^hosts\/([^/]+)\/(.+)$/.exec(path) ?? [];
-  return folder === undefined || below === undefined
-    ? undefined
-    : { address: folder.replaceAll('+', ':'), path: below };
+  const [, folder, pathInFolder] = /^hosts\/([^/]+)\/(.+)$/.exec(path) ?? [];
+  if (folder === undefined || pathInFolder === undefined) return undefined;
+
+  return { address: folder.replaceAll('+', ':'), path: pathInFolder };
 }
 
 /** Compares addresses and names in natural order: `db-9` comes before `db-10`. */

@@ -202,7 +202,7 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly restart_window?: string;
   /** The change to `version` asks for no image of the metadata. Absent if it does. */
   readonly skip_metadata_image?: true;
-  /** Names of the health checks whose warnings nobody is told; absent if there are none. */
+  /** Names of the health checks whose warnings are not shown; absent if there are none. */
   readonly accept_warnings?: readonly string[];
   /** Global variables of SQL, by name; absent if cluster.yaml has none. */
   readonly variables?: Readonly<Record<string, string>>;

@@ -8,9 +8,8 @@ import type { ClusterJson, CompiledHost } from './cluster-json.ts';
 
 /** Returns the value of a key, or undefined if `value` is not an object or lacks the key. */
 export function jsonField(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null && Object.hasOwn(value, name)
-    ? (value as Record<string, unknown>)[name]
-    : undefined;
+  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
+  return (value as Record<string, unknown>)[name];
 }
 
 /** Returns the entries of the list under a key; none if there is no such list. */
@@ -34,13 +33,16 @@ let validateClusterJson: ValidateFunction<ClusterJson> | undefined;
 export function readClusterJson(text: string): ClusterJsonParseResult {
   const parsed = parseJson(text);
   if (parsed === undefined) return { cluster: null, problems: ['It is not JSON.'] };
+
   const format = jsonField(parsed, 'format');
   if (typeof format === 'number' && format !== 1) {
     return { cluster: null, problems: [`It has format ${format}, and this program reads format 1.`] };
   }
+
   validateClusterJson ??= clusterJsonValidator();
   if (!validateClusterJson(parsed))
     return { cluster: null, problems: (validateClusterJson.errors ?? []).map(describeSchemaError) };
+
   return refuseDuplicateHosts(parsed) ?? { cluster: parsed };
 }
 
@@ -59,8 +61,14 @@ const describeSchemaError = ({ instancePath, message }: ErrorObject): string =>
 /** Refuses two entries with the same address, because they would give one machine two plans. */
 function refuseDuplicateHosts({ hosts }: ClusterJson): ClusterJsonParseResult | null {
   const seen = new Set<string>();
-  const twice = hosts.filter(({ address }) => seen.size === seen.add(address).size).map(({ address }) => address);
-  return twice.length === 0 ? null : { cluster: null, problems: twice.map(address => `${address} is in it twice.`) };
+  const problems: string[] = [];
+
+  for (const { address } of hosts) {
+    if (seen.has(address)) problems.push(`${address} is in it twice.`);
+    seen.add(address);
+  }
+
+  return problems.length === 0 ? null : { cluster: null, problems };
 }
 
 let validateHost: ValidateFunction<CompiledHost> | undefined;
@@ -71,7 +79,8 @@ let validateHost: ValidateFunction<CompiledHost> | undefined;
  * @returns null if the file does not have the host, or if its entry is not valid
  */
 export function readCompiledHost(text: string, address: string): CompiledHost | null {
-  const host = jsonArrayField(parseJson(text), 'hosts').find(one => jsonField(one, 'address') === address);
+  const host = jsonArrayField(parseJson(text), 'hosts').find(entry => jsonField(entry, 'address') === address);
+
   const { definitions } = contract;
   validateHost ??= compileSchema<CompiledHost>({ ...definitions.host, definitions });
   return validateHost(host) ? host : null;
@@ -90,21 +99,23 @@ let validatePreviousPorts: ValidateFunction | undefined;
  */
 export function readPreviousClusterJson(text: string | null): PreviousClusterJson {
   if (text === null) return { json: undefined, problem: null };
+
   const json = parseJson(text);
   if (json === undefined) return { json, problem: notJsonProblem(text) };
+
   validatePreviousPorts ??= previousPortsValidator();
   if (validatePreviousPorts(json)) return { json, problem: null };
-  const [first] = validatePreviousPorts.errors ?? [];
-  const where = first?.instancePath ? `\`${first.instancePath}\`` : 'it';
+
+  const [error] = validatePreviousPorts.errors ?? [];
+  const where = error?.instancePath ? `\`${error.instancePath}\`` : 'it';
   return {
     json: undefined,
-    problem: { line: 1, message: `This is not what the compiler wrote: ${where} ${first?.message ?? 'is wrong'}.` },
+    problem: { line: 1, message: `This is not what the compiler wrote: ${where} ${error?.message ?? 'is wrong'}.` },
   };
 }
 
 function notJsonProblem(text: string): { line: number; message: string } {
-  const conflict = text.split('\n').findIndex(line => line.startsWith('<<<<<<< '));
-  return conflict < 0
-    ? { line: 1, message: 'This is not JSON.' }
-    : { line: conflict + 1, message: 'There is an unresolved merge conflict here.' };
+  const conflictIndex = text.split('\n').findIndex(line => line.startsWith('<<<<<<< '));
+  if (conflictIndex < 0) return { line: 1, message: 'This is not JSON.' };
+  return { line: conflictIndex + 1, message: 'There is an unresolved merge conflict here.' };
 }

@@ -14,8 +14,11 @@ const AWS_S3_HOST =
   /(?:^|[./])(s3(?:[.-][a-z0-9.-]+)?)(?<!\.elb(?:\.[a-z0-9-]+)?)\.amazonaws\.(?:com|com\.cn|eu)(?::\d+)?(?:\/|$)/;
 
 /** Returns the domain of AWS' services in a region. China and the European Sovereign Cloud have their own. */
-export const awsDomainOf = (region: string): string =>
-  `${region}.amazonaws.${region.startsWith('cn-') ? 'com.cn' : region.startsWith('eusc-') ? 'eu' : 'com'}`;
+export function awsDomainOf(region: string): string {
+  if (region.startsWith('cn-')) return `${region}.amazonaws.com.cn`;
+  if (region.startsWith('eusc-')) return `${region}.amazonaws.eu`;
+  return `${region}.amazonaws.com`;
+}
 
 /** Whether an endpoint, with or without a scheme, is AWS' own S3. */
 export const isAwsEndpoint = (endpoint: string): boolean => AWS_S3_HOST.test(endpoint.toLowerCase());
@@ -26,9 +29,9 @@ export const isAwsEndpoint = (endpoint: string): boolean => AWS_S3_HOST.test(end
  */
 export function withPathStyle(properties: Properties): Properties {
   const endpoint = properties['aws.s3.endpoint'];
-  return !endpoint || isAwsEndpoint(endpoint)
-    ? properties
-    : { 'aws.s3.enable_path_style_access': 'true', ...properties };
+  if (!endpoint || isAwsEndpoint(endpoint)) return properties;
+
+  return { 'aws.s3.enable_path_style_access': 'true', ...properties };
 }
 
 /**
@@ -39,14 +42,20 @@ export function s3RegionOf({
   'aws.s3.region': region,
   'aws.s3.endpoint': endpoint = '',
 }: Properties): string | undefined {
-  return region || AWS_REGION.exec(AWS_S3_HOST.exec(endpoint.toLowerCase())?.[1] ?? '')?.[0];
+  if (region) return region;
+
+  const s3Host = AWS_S3_HOST.exec(endpoint.toLowerCase())?.[1] ?? '';
+  return AWS_REGION.exec(s3Host)?.[0];
 }
 
 /** Returns the scheme that the endpoint or `aws.s3.enable_ssl` names; undefined if neither does. */
 export function declaredScheme(properties: Properties): string | undefined {
   const written = /^(https?):\/\//i.exec(properties['aws.s3.endpoint'] ?? '')?.[1]?.toLowerCase();
+  if (written !== undefined) return written;
+
   const ssl = properties['aws.s3.enable_ssl']?.toLowerCase();
-  return written ?? (ssl === 'true' ? 'https' : ssl === 'false' ? 'http' : undefined);
+  if (ssl === 'true') return 'https';
+  return ssl === 'false' ? 'http' : undefined;
 }
 
 /**
@@ -63,6 +72,7 @@ const DEFAULT_SCHEME: Readonly<Record<BucketKey, string>> = { backup: 'https', s
 export function resolveS3Endpoint(properties: Properties, key: BucketKey): Properties {
   const endpoint = properties['aws.s3.endpoint'];
   if (!endpoint) return properties;
+
   const region = s3RegionOf(properties);
   const scheme = declaredScheme(properties) ?? DEFAULT_SCHEME[key];
   return {

@@ -71,8 +71,10 @@ export function setClusterOfCommands(options: ClusterOptions | null): void {
   clusterOptions = options;
 }
 
-const lineWithCluster = ([name = '', ...rest]: readonly string[]): string =>
-  localCommand(name, ...rest, ...(WITHOUT_CLUSTER.has(name) ? [] : (clusterOptions?.(name) ?? [])));
+function lineWithCluster([name = '', ...rest]: readonly string[]): string {
+  const options = WITHOUT_CLUSTER.has(name) ? [] : (clusterOptions?.(name) ?? []);
+  return localCommand(name, ...rest, ...options);
+}
 
 /** Spells a command that must start the repository's own program, however this one was called. */
 export const npmCommandWithCluster = (...words: readonly string[]): string => npmCommand(lineWithCluster(words));
@@ -97,8 +99,11 @@ function respelled(value: unknown, field: string): unknown {
       const words = spelledCommands.get(text);
       return words === undefined ? text : spellWords(words);
     });
+
   if (Array.isArray(value)) return value.map(item => respelled(item, field));
-  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const isPlainObject =
+    typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+  if (!isPlainObject) return value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, respelled(item, key)]));
 }
 
@@ -120,6 +125,7 @@ export const quoteCommand: typeof spellCommand = (fixed, ...values) => `\`${spel
 /** Changes each `quoteCommand` in a text to npm's spelling, for a hint that goes into a file. Never pass it users' text. */
 export function withNpmCommands(hint: string): string {
   if (spelling.program === null) return hint;
+
   const [before = '', ...commands] = hint.split(`\`${spelling.program} `);
   return [before, ...commands.map(rest => rest.replace(/^[^`]*/, npmCommand))].join('`');
 }

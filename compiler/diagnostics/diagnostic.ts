@@ -129,16 +129,17 @@ export interface ClusterYamlFinding extends MessageAndHint {
   readonly related?: readonly { readonly at: Span; readonly message: string }[];
 }
 
-/** Returns the finding with `moved` applied to its own span and to the related ones. */
-export const mapFindingSpans = (one: ClusterYamlFinding, moved: (at: Span) => Span): ClusterYamlFinding => ({
-  ...one,
-  at: moved(one.at),
-  ...(one.related === undefined ? {} : { related: one.related.map(place => ({ ...place, at: moved(place.at) })) }),
-});
+/** Returns the finding with `mapSpan` applied to its own span and to the related ones. */
+export function mapFindingSpans(finding: ClusterYamlFinding, mapSpan: (span: Span) => Span): ClusterYamlFinding {
+  const mapped = { ...finding, at: mapSpan(finding.at) };
+  if (finding.related === undefined) return mapped;
 
-const severities: Readonly<Record<string, DiagnosticSeverity>> = { E: 'error', W: 'warning', N: 'notice' };
+  return { ...mapped, related: finding.related.map(place => ({ ...place, at: mapSpan(place.at) })) };
+}
 
-export const severityOf = (code: DiagnosticCode): DiagnosticSeverity => severities[code.charAt(0)] ?? 'error';
+const SEVERITY_BY_LETTER: Readonly<Record<string, DiagnosticSeverity>> = { E: 'error', W: 'warning', N: 'notice' };
+
+export const severityOf = (code: DiagnosticCode): DiagnosticSeverity => SEVERITY_BY_LETTER[code.charAt(0)] ?? 'error';
 
 /**
  * Turns findings into diagnostics with lines and columns, in the order of the file, and merges those that say the same.
@@ -146,28 +147,31 @@ export const severityOf = (code: DiagnosticCode): DiagnosticSeverity => severiti
  */
 export function toDiagnostics(findings: readonly ClusterYamlFinding[], file: string, text: string): Diagnostic[] {
   const starts = lineStarts(text);
-  const place = (offset: number) => lineAndColumn(starts, offset);
-  const placed = findings
-    .map((finding): Diagnostic => {
-      const start = place(finding.at.start);
-      const endOfLine = (starts[start.line] ?? text.length + 1) - 1;
-      // Underline only the first line of a mapping that has several.
-      const end = place(Math.max(Math.min(finding.at.end, endOfLine), finding.at.start));
-      const diagnostic = {
-        code: finding.code,
-        severity: severityOf(finding.code),
-        file,
-        ...start,
-        endLine: end.line,
-        endColumn: end.column,
-        message: sanitizeMessage(finding.message),
-        hint: sanitizeHint(finding.hint),
-      };
-      if (finding.related === undefined) return diagnostic;
-      return { ...diagnostic, related: finding.related.map(({ at, message }) => ({ ...place(at.start), message })) };
-    })
-    .sort(byPlace);
-  return mergeSimilarDiagnostics(placed);
+  const positionOf = (offset: number) => lineAndColumn(starts, offset);
+
+  const diagnostics = findings.map((finding): Diagnostic => {
+    const start = positionOf(finding.at.start);
+    const endOfLine = (starts[start.line] ?? text.length + 1) - 1;
+    // Underline only the first line of a mapping that has several.
+    const end = positionOf(Math.max(Math.min(finding.at.end, endOfLine), finding.at.start));
+
+    const diagnostic = {
+      code: finding.code,
+      severity: severityOf(finding.code),
+      file,
+      ...start,
+      endLine: end.line,
+      endColumn: end.column,
+      message: sanitizeMessage(finding.message),
+      hint: sanitizeHint(finding.hint),
+    };
+    if (finding.related === undefined) return diagnostic;
+
+    const related = finding.related.map(({ at, message }) => ({ ...positionOf(at.start), message }));
+    return { ...diagnostic, related };
+  });
+
+  return mergeSimilarDiagnostics(diagnostics.sort(byPlace));
 }
 
 /**
@@ -188,23 +192,27 @@ function sanitizeHint(text: string): string {
 }
 
 function byPlace(a: Diagnostic, b: Diagnostic): number {
-  return a.line - b.line || a.column - b.column || (a.code < b.code ? -1 : a.code > b.code ? 1 : 0);
+  const distance = a.line - b.line || a.column - b.column;
+  if (distance !== 0 || a.code === b.code) return distance;
+  return a.code < b.code ? -1 : 1;
 }
 
 function lineStarts(text: string): number[] {
   const starts = [0];
-  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) starts.push(at + 1);
+  for (let offset = text.indexOf('\n'); offset >= 0; offset = text.indexOf('\n', offset + 1)) starts.push(offset + 1);
   return starts;
 }
 
 function lineAndColumn(starts: readonly number[], offset: number): { line: number; column: number } {
   let low = 0;
   let high = starts.length - 1;
+
   while (low < high) {
     const middle = (low + high + 1) >> 1;
     if ((starts[middle] ?? 0) <= offset) low = middle;
     else high = middle - 1;
   }
+
   return { line: low + 1, column: offset - (starts[low] ?? 0) + 1 };
 }
 
@@ -218,15 +226,17 @@ const MAX_LINES_NAMED = 4;
  * @param diagnostics in the order of the file
  */
 function mergeSimilarDiagnostics(diagnostics: readonly Diagnostic[]): Diagnostic[] {
-  const kinds = new Map<string, Diagnostic[]>();
+  const groups = new Map<string, Diagnostic[]>();
+
   for (const diagnostic of diagnostics) {
     if (diagnostic.severity === 'notice') continue;
     const kind = `${diagnostic.code} ${diagnostic.message.replaceAll(/\d+/g, '0')}`;
-    const known = kinds.get(kind);
-    if (known === undefined) kinds.set(kind, [diagnostic]);
-    else known.push(diagnostic);
+    const group = groups.get(kind);
+    if (group === undefined) groups.set(kind, [diagnostic]);
+    else group.push(diagnostic);
   }
-  const merged = new Map([...kinds.values()].flatMap(mergeGroup));
+
+  const merged = new Map([...groups.values()].flatMap(mergeGroup));
   return diagnostics.flatMap(diagnostic => (merged.has(diagnostic) ? (merged.get(diagnostic) ?? []) : diagnostic));
 }
 
@@ -234,24 +244,33 @@ function mergeSimilarDiagnostics(diagnostics: readonly Diagnostic[]): Diagnostic
  * Merges a group of similar diagnostics, and returns pairs of original and replacement. The first is replaced by one
  * that names the lines of all, and the others by null. Returns [] if the group is too small to merge.
  */
-function mergeGroup(alike: readonly Diagnostic[]): (readonly [Diagnostic, Diagnostic | null])[] {
-  const [first, ...others] = alike;
-  const same = others.every(({ message }) => message === first?.message);
-  if (first === undefined || alike.length < (same ? 2 : MIN_SIMILAR_TO_MERGE)) return [];
+function mergeGroup(group: readonly Diagnostic[]): (readonly [Diagnostic, Diagnostic | null])[] {
+  const [first, ...others] = group;
+  const isSameMessage = others.every(({ message }) => message === first?.message);
+  if (first === undefined || group.length < (isSameMessage ? 2 : MIN_SIMILAR_TO_MERGE)) return [];
+
   const message = `${first.message.replace(/\.$/, '')} (${describeOtherLines(first.line, others)}).`;
-  return [[first, { ...first, message }], ...others.map(other => [other, null] as const)];
+  return [[first, { ...first, message }], ...others.map(diagnostic => [diagnostic, null] as const)];
 }
 
 function describeOtherLines(line: number, others: readonly Diagnostic[]): string {
-  const lines = [...new Set(others.map(other => other.line))].filter(other => other !== line);
+  const lines = [...new Set(others.map(diagnostic => diagnostic.line))].filter(otherLine => otherLine !== line);
   if (lines.length === 0) return `${others.length + 1} times in this line`;
-  const more = lines.length > MAX_LINES_NAMED ? [`${lines.length - MAX_LINES_NAMED + 1} more`] : [];
-  const named = [...lines.slice(0, more.length > 0 ? MAX_LINES_NAMED - 1 : MAX_LINES_NAMED).map(String), ...more];
+
+  const isAbbreviated = lines.length > MAX_LINES_NAMED;
+  const named = lines.slice(0, isAbbreviated ? MAX_LINES_NAMED - 1 : MAX_LINES_NAMED).map(String);
+  if (isAbbreviated) named.push(`${lines.length - named.length} more`);
   return `the same in line${lines.length === 1 ? '' : 's'} ${joinWithAnd(named)}`;
 }
 
 /** Keeps the first item for each key. A mistake in `defaults` shows up on every host, but should be reported once. */
-export function uniqueBy<T>(all: readonly T[], keyOf: (one: T) => unknown): T[] {
-  const seen = new Set<unknown>();
-  return all.filter(one => seen.size < seen.add(keyOf(one)).size);
+export function uniqueBy<T>(items: readonly T[], keyOf: (item: T) => unknown): T[] {
+  const seenKeys = new Set<unknown>();
+
+  return items.filter(item => {
+    const key = keyOf(item);
+    const isFirst = !seenKeys.has(key);
+    seenKeys.add(key);
+    return isFirst;
+  });
 }

@@ -22,18 +22,24 @@ export type MaskedLineReader = (number: number) => string;
 export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLineReader {
   const reported = diagnostics.filter(({ code }) => SECRET_CODES.has(code));
   const parents = parentsOf(lines);
+
   return number => {
     const line = lines[number - 1] ?? '';
-    const above = parents[number - 1] ?? [];
+    const parentIndexes = parents[number - 1] ?? [];
+    const isUnderSecretsKey = parentIndexes.some(index => OPENS_SECRETS.test(lines[index] ?? ''));
+    const isInSecretBlock = parentIndexes.some(index => opensSecret(lines, index));
+    const reportedInLine = reported.filter(diagnostic => diagnostic.line === number);
+
     const start = Math.min(
       line.length,
-      ...reported.filter(one => one.line === number).map(one => reportedAt(line, one)),
+      ...reportedInLine.map(diagnostic => reportedSecretStart(line, diagnostic)),
       secretValueStart(line),
       firstMatch(line, /[^\s"',{}[\]]+/g, ([word]) => hasFormOfSecret(word)),
       secretsMappingLeakStart(line),
-      above.some(at => OPENS_SECRETS.test(lines[at] ?? '')) ? firstNonVariable(line) : NO_SECRET,
-      above.some(at => opensSecret(lines, at)) ? indentOf(line) : NO_SECRET,
+      isUnderSecretsKey ? firstNonVariable(line) : NO_SECRET,
+      isInSecretBlock ? indentOf(line) : NO_SECRET,
     );
+
     return line.slice(0, start).padEnd(line.length, '*');
   };
 }
@@ -48,13 +54,13 @@ const SECRET_CODES: ReadonlySet<DiagnosticCode> = new Set([
   'W_CONF_SECRET',
 ]);
 
-function reportedAt(line: string, { code, column, endColumn }: Diagnostic): number {
+function reportedSecretStart(line: string, { code, column, endColumn }: Diagnostic): number {
   const [colon] = code.endsWith('CONF_SECRET') ? (/^\s*[:=]\s*/.exec(line.slice(endColumn - 1)) ?? []) : [];
   return colon === undefined ? column - 1 : endColumn - 1 + colon.length;
 }
 
-function firstMatch(text: string, pattern: RegExp, passes: (match: RegExpExecArray) => boolean): number {
-  for (const match of text.matchAll(pattern)) if (passes(match)) return match.index;
+function firstMatch(text: string, pattern: RegExp, isWanted: (match: RegExpExecArray) => boolean): number {
+  for (const match of text.matchAll(pattern)) if (isWanted(match)) return match.index;
   return NO_SECRET;
 }
 
@@ -67,9 +73,11 @@ function secretValueStart(line: string): number {
     const value = line.slice(index + key.length);
     const word = /^\w+(?=\s*([,}#]|$))/.exec(value)?.[0] ?? '';
     if (word === 'true' || word === 'false' || isPasswordVariable(word)) continue;
+
     const quoted = /^(?:"[^"]*|'[^']*)/.exec(value)?.[0] ?? '';
     if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') || isFileWithSecret(quoted)) return index + key.length;
   }
+
   return NO_SECRET;
 }
 
@@ -108,7 +116,7 @@ const isEmpty = (line: string): boolean => /^\s*(#|$)/.test(line);
 function parentsOf(lines: readonly string[]): (readonly number[])[] {
   let open: readonly number[] = [];
   return lines.map((line, index) => {
-    const parents = open.filter(at => indentOf(lines[at] ?? '') < indentOf(line));
+    const parents = open.filter(parent => indentOf(lines[parent] ?? '') < indentOf(line));
     if (!isEmpty(line)) open = [...parents, index];
     return parents;
   });
@@ -121,7 +129,9 @@ function opensSecret(lines: readonly string[], index: number): boolean {
   if (name === undefined) return false;
   if (holdsSecret(name, '')) return true;
   if (block === undefined) return false;
-  const end = lines.findIndex((other, at) => at > index && !isEmpty(other) && indentOf(other) <= indentOf(line));
-  const text = lines.slice(index + 1, end < 0 ? undefined : end);
-  return isFileWithSecret(text.map(one => one.trimStart()).join('\n'));
+
+  const endsBlock = (laterLine: string): boolean => !isEmpty(laterLine) && indentOf(laterLine) <= indentOf(line);
+  const end = lines.findIndex((laterLine, laterIndex) => laterIndex > index && endsBlock(laterLine));
+  const blockLines = lines.slice(index + 1, end < 0 ? undefined : end);
+  return isFileWithSecret(blockLines.map(blockLine => blockLine.trimStart()).join('\n'));
 }

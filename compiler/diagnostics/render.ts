@@ -11,7 +11,7 @@ type Colour = DiagnosticSeverity | 'frame' | 'strong';
 type Paint = (colour: Colour, text: string) => string;
 
 /** ANSI colour codes. */
-const colours: Readonly<Record<Colour, number>> = { error: 91, warning: 93, notice: 96, frame: 94, strong: 1 };
+const COLOUR_CODES: Readonly<Record<Colour, number>> = { error: 91, warning: 93, notice: 96, frame: 94, strong: 1 };
 
 /** An excerpt shows at most this many characters, because a line of a broken file can be a megabyte long. */
 const MAX_EXCERPT_WIDTH = 160;
@@ -25,23 +25,26 @@ export function renderForTerminal(
   text: string,
   colour: 'always' | 'never',
 ): string {
-  const paint: Paint = (name, plain) => (colour === 'always' ? `\x1b[${colours[name]}m${plain}\x1b[0m` : plain);
+  const paint: Paint = (name, plain) => (colour === 'always' ? `\x1b[${COLOUR_CODES[name]}m${plain}\x1b[0m` : plain);
   const lines = text.replace(/^\ufeff/, '').split(/\r?\n/);
   const lineAt = maskSecrets(lines, diagnostics);
+
   const blocks = diagnostics.map(diagnostic => diagnosticBlock(diagnostic, lineAt, paint));
   return [...blocks, ...summary(diagnostics)].join('\n\n').concat(diagnostics.length > 0 ? '\n' : '');
 }
 
 function diagnosticBlock(diagnostic: Diagnostic, lineAt: MaskedLineReader, paint: Paint): string {
   const { code, severity, file, line, column, message, hint, related = [] } = diagnostic;
-  const gutter = ' '.repeat(String(Math.max(line, ...related.map(other => other.line))).length);
+  const gutter = ' '.repeat(String(Math.max(line, ...related.map(place => place.line))).length);
   const bar = paint('frame', `${gutter} |`);
+  const frame = { gutterWithBar: bar, gutterPadding: gutter, paint };
+
   return [
     `${paint(severity, `${severity}[${code}]`)}${paint('strong', `: ${message}`)}`,
     `${gutter}${paint('frame', '-->')} ${file}:${line}:${column}`,
     bar,
-    ...excerpt(diagnostic, lineAt, { gutterWithBar: bar, gutterPadding: gutter, paint }),
-    ...related.flatMap(place => excerpt(place, lineAt, { gutterWithBar: bar, gutterPadding: gutter, paint })),
+    ...excerpt(diagnostic, lineAt, frame),
+    ...related.flatMap(place => excerpt(place, lineAt, frame)),
     bar,
     `${gutter} ${paint('frame', '=')} ${paint('strong', 'help')}: ${hint}`,
   ].join('\n');
@@ -62,15 +65,17 @@ function excerpt(
   const line = lineAt(place.line);
   const from = place.column > MAX_EXCERPT_WIDTH / 2 ? place.column - 1 - MAX_EXCERPT_WIDTH / 4 : 0;
   const shown = replaceControlCharacters(line.slice(from, from + MAX_EXCERPT_WIDTH));
+
   const end = isMain ? place.endColumn : place.column + 1;
   const width = Math.max(Math.min(end, from + MAX_EXCERPT_WIDTH + 1) - place.column, 1);
-  const before = [...line.slice(from, place.column - 1)].length;
+  const indent = [...line.slice(from, place.column - 1)].length;
   const marks = isMain
     ? paint(place.severity, '^'.repeat(width))
     : paint('frame', `- ${replaceControlCharacters(place.message)}`);
+
   return [
     `${paint('frame', `${String(place.line).padStart(gutterPadding.length)} |`)} ${shown}`,
-    `${gutterWithBar} ${' '.repeat(before)}${marks}`,
+    `${gutterWithBar} ${' '.repeat(indent)}${marks}`,
   ];
 }
 
@@ -106,11 +111,12 @@ function annotationCommand({
     endColumn,
     title: `${DIAGNOSTIC_TITLES[code]} (${code})`,
   });
+
   const written = properties.map(([name, value]) => `${name}=${escapeProperty(String(value))}`).join(',');
   return `::${severity} ${written}::${escapeData(`${message} ${hint}`)}\n`;
 }
 
-// Escapes text for a GitHub workflow command. Unescaped, a value could end the command and begin another one.
+/** Escapes text for a GitHub workflow command. Unescaped, a value could end the command and begin another one. */
 const escapeData = (text: string): string =>
   text.replaceAll('%', '%25').replaceAll('\r', '%0D').replaceAll('\n', '%0A');
 const escapeProperty = (text: string): string => escapeData(text).replaceAll(':', '%3A').replaceAll(',', '%2C');

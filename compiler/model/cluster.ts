@@ -22,7 +22,7 @@ export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<C
   readonly shared_data: BucketSettings | null;
   /** Where and how often backups are made; null if there are none. */
   readonly backup: BackupSettings | null;
-  /** Names of the health checks whose warnings nobody is told. */
+  /** Names of the health checks whose warnings are not shown. */
   readonly accept_warnings: readonly string[];
   /** The StarRocks user for deploys. */
   readonly user: string;
