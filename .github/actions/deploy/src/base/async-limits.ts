@@ -16,25 +16,28 @@ export function withDeadline<T>(
   { limitMs, timeoutError, abortSignals = [] }: WaitBounds,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const undo: (() => void)[] = [];
+    const listenerRemovers: (() => void)[] = [];
     const timer = setTimeout(() => settle(() => reject(timeoutError())), limitMs);
-    const settle = (act: () => void) => {
+    const settle = (resolveOrReject: () => void) => {
       clearTimeout(timer);
-      for (const one of undo) one();
-      act();
+      for (const removeListener of listenerRemovers) removeListener();
+      resolveOrReject();
     };
+
     for (const [signal, reason] of abortSignals) {
       const stop = () => settle(() => reject(reason()));
       if (signal.aborted) {
         stop();
         continue;
       }
+
       // Lift the limit on listeners: all operations of a run listen to the same signal, and Node warns of a leak above
       // ten.
       setMaxListeners(0, signal);
       signal.addEventListener('abort', stop);
-      undo.push(() => signal.removeEventListener('abort', stop));
+      listenerRemovers.push(() => signal.removeEventListener('abort', stop));
     }
+
     work.then(
       value => settle(() => resolve(value)),
       error => settle(() => reject(error)),
@@ -54,12 +57,13 @@ export class Semaphore {
   async run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#freeSlots > 0) this.#freeSlots -= 1;
     else await new Promise<void>(resolve => this.#waiterCallbacks.push(resolve));
+
     try {
       return await work();
     } finally {
-      const next = this.#waiterCallbacks.shift();
-      if (next === undefined) this.#freeSlots += 1;
-      else next();
+      const wakeNextWaiter = this.#waiterCallbacks.shift();
+      if (wakeNextWaiter === undefined) this.#freeSlots += 1;
+      else wakeNextWaiter();
     }
   }
 }

@@ -6,8 +6,10 @@ const MOMENT = /^(\d{4})-?(\d\d)-?(\d\d)(?:[ T]+(\d\d):?(\d\d)(?::?(\d\d))?)?(?:
  * @returns the text with which the names of such backups begin; undefined for any other text
  */
 export function backupNamePrefix(text: string): string | undefined {
-  const [, listed] = /^(?:[\d: -]+UTC +)?(\d{8}T\d{6}Z)(?: +\d.*)?$/.exec(text) ?? [];
-  const [, year, month, day, hour, minute, second = ''] = MOMENT.exec(listed ?? text) ?? [];
+  const [, listedName] = /^(?:[\d: -]+UTC +)?(\d{8}T\d{6}Z)(?: +\d.*)?$/.exec(text) ?? [];
+  const [, year, month, day, hour, minute, second = ''] = MOMENT.exec(listedName ?? text) ?? [];
   if (year === undefined) return undefined;
-  return `${year}${month}${day}T${hour === undefined ? '' : `${hour}${minute}${second}`}`;
+
+  const time = hour === undefined ? '' : `${hour}${minute}${second}`;
+  return `${year}${month}${day}T${time}`;
 }

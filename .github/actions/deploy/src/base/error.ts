@@ -8,25 +8,26 @@ export interface Problem {
   readonly host: string | null;
   /** The step that failed, for example `observe` or `activate starrocks-be`. */
   readonly step: string | null;
-  /** One sentence: what happened. */
+  /** A sentence that says what happened. */
   readonly message: string;
-  /** One sentence: what to do next. */
+  /** A sentence that says what to do next. */
   readonly hint: string;
   /** Lines that show the problem, for example the end of a container's log, with secrets redacted. */
   readonly detail?: readonly string[];
 }
 
-type Given = Omit<Problem, 'host' | 'step'> & Partial<Pick<Problem, 'host' | 'step'>>;
+type ProblemFields = Omit<Problem, 'host' | 'step'> & Partial<Pick<Problem, 'host' | 'step'>>;
 
-export const makeProblem = (given: Given): Problem => ({ host: null, step: null, ...given });
+export const makeProblem = (fields: ProblemFields): Problem => ({ host: null, step: null, ...fields });
 
 /** The Action throws only this type of error on purpose. Any other error is a bug in the Action. */
 export class DeployError extends Error {
   readonly problem: Problem;
-  constructor(given: Given) {
-    super(given.message);
+
+  constructor(fields: ProblemFields) {
+    super(fields.message);
     this.name = 'DeployError';
-    this.problem = withClusterInCommands(makeProblem(given));
+    this.problem = withClusterInCommands(makeProblem(fields));
   }
 }
 

@@ -29,12 +29,10 @@ interface InputKind {
 const FREE_TEXT: InputKind = { description: 'a text', hint: '', parseValue: text => text };
 
 /** Splits a list that may be in brackets, as in cluster.yaml and in the outputs of the Action. */
-const itemsOf = (text: string): string[] =>
-  splitList(
-    normalizeToAscii(text)
-      .trim()
-      .replace(/^\[([^[\]]*)\]$/, '$1'),
-  );
+function itemsOf(text: string): string[] {
+  const list = normalizeToAscii(text).trim();
+  return splitList(list.replace(/^\[([^[\]]*)\]$/, '$1'));
+}
 
 /** The most machines in one range. A typo must not name thousands. */
 const MAX_RANGE = 1000;
@@ -44,21 +42,24 @@ function expandIpv6Range(text: string): string[] | undefined {
   const [, network, from = '', to = ''] = /^([\da-f:]+:)([\da-f]{1,4})-([\da-f]{1,4})$/i.exec(text) ?? [];
   const first = Number.parseInt(from, 16);
   const length = Number.parseInt(to, 16) - first + 1;
-  if (!(length > 1 && length <= MAX_RANGE)) return undefined;
-  return Array.from({ length }, (_, at) => `${network}${(first + at).toString(16)}`);
+  const isRange = length > 1 && length <= MAX_RANGE;
+  if (!isRange) return undefined;
+
+  return Array.from({ length }, (_, index) => `${network}${(first + index).toString(16)}`);
 }
 
 /** Splits a list of machines, and expands ranges as plans print them: `192.168.1.10–12`. */
 export const splitMachineList = (text: string): string[] =>
   itemsOf(text).flatMap(item => expandAddressRange(item) ?? expandIpv6Range(item) ?? item);
 
-/** A port behind an address may mean one node of several, so it is never dropped. */
+/** A port after an address may mean one node of several, so it is never dropped. */
 const NO_PORTS: ReadonlySet<number> = new Set();
 
 /** Reads a machine of cluster.yaml, or of a cluster made by hand, whose names may be any that Docker gives. */
 function readMachine(written: string): string | undefined {
   const text = trimQuotesAndSeparators(written);
   if (text.includes('/')) return undefined;
+
   return parseMachineAddress(text, NO_PORTS) ?? shortIpv6(text) ?? /^\w[\w.-]*$/.exec(text)?.[0];
 }
 
@@ -93,7 +94,7 @@ const KINDS = {
   name: FREE_TEXT,
   commit: FREE_TEXT,
   digest: { ...FREE_TEXT, mayBeEmpty: true },
-  /** One FE. `parseFeAddress` reads it. */
+  /** The address of a single FE. `parseFeAddress` reads it. */
   address: { ...FREE_TEXT, parseValue: normalizeToAscii },
   /** The machines of a new cluster. They go into cluster.yaml, and the compiler reads them there. */
   machines: {
@@ -137,8 +138,9 @@ const KINDS = {
     parseValue(written) {
       const text = trimQuotesAndSeparators(normalizeToAscii(written));
       if (startOfDate(text, 0) !== undefined) return text;
-      // A capital M may mean months.
-      return !/[\d ]M\b/.test(text) && (parseDurationMs(text) ?? 0) > 0 ? text : undefined;
+
+      const mayMeanMonths = /[\d ]M\b/.test(text);
+      return !mayMeanMonths && (parseDurationMs(text) ?? 0) > 0 ? text : undefined;
     },
   },
   port: {
@@ -185,8 +187,11 @@ function startOfDate(text: string, nowMs: number): number | undefined {
 }
 
 /** Returns the date in `age`, or the time that lies so long before `nowMs`, in milliseconds since 1970; 0 without an age. */
-export const startOfAge = (age: string | undefined, nowMs: number): number =>
-  Math.max(0, startOfDate(age ?? '', nowMs) ?? nowMs - (parseDurationMs(age ?? '') ?? nowMs));
+export function startOfAge(age: string | undefined, nowMs: number): number {
+  const text = age ?? '';
+  const startMs = startOfDate(text, nowMs) ?? nowMs - (parseDurationMs(text) ?? nowMs);
+  return Math.max(0, startMs);
+}
 
 export type InputKindName = keyof typeof KINDS;
 
@@ -200,12 +205,14 @@ export const isInputKind = (name: string): name is InputKindName => Object.hasOw
  */
 export function readInputValue(kindName: InputKindName, text: string, place: string, before?: string): string {
   const { description, hint, parseValue, splitList: split, mayBeEmpty, isPrivate }: InputKind = KINDS[kindName];
-  const refuse = (why: string, way: string): never => {
-    throw new DeployError({ code: 'E_INPUT', message: `${place}: ${why}.`, hint: way });
+  const refuse = (why: string, advice: string): never => {
+    throw new DeployError({ code: 'E_INPUT', message: `${place}: ${why}.`, hint: advice });
   };
+
   const items = split?.(text) ?? (text.trim() === '' ? [] : [text]);
   if (items.length === 0 && mayBeEmpty !== true)
     refuse('The value is empty. Check for a variable that is not set', 'Give it a value, or leave it out.');
+
   const clean = items.map(
     item => parseValue(item) ?? refuse(`${isPrivate ? 'The value' : JSON.stringify(item)} is not ${description}`, hint),
   );
@@ -213,10 +220,14 @@ export function readInputValue(kindName: InputKindName, text: string, place: str
     const [value = ''] = clean;
     return before === undefined || before === value ? value : refuse('It is given twice', 'Keep one of the two.');
   }
-  const all = [...splitList(before ?? ''), ...clean];
-  const twice = kindName === 'limits' ? limitWithTwoValues(all) : undefined;
-  return twice === undefined ? [...new Set(all)].join() : refuse(`${twice} is given twice`, 'Keep one of the two.');
+
+  const allItems = [...splitList(before ?? ''), ...clean];
+  const repeatedLimit = kindName === 'limits' ? limitWithTwoValues(allItems) : undefined;
+  if (repeatedLimit !== undefined) refuse(`${repeatedLimit} is given twice`, 'Keep one of the two.');
+  return [...new Set(allItems)].join();
 }
 
-const limitWithTwoValues = (limits: readonly string[]): string | undefined =>
-  [...new Set(limits)].map(limit => limit.replace(/=.*/, '')).find((name, at, names) => names.indexOf(name) < at);
+function limitWithTwoValues(limits: readonly string[]): string | undefined {
+  const names = [...new Set(limits)].map(limit => limit.replace(/=.*/, ''));
+  return names.find((name, index) => names.indexOf(name) < index);
+}

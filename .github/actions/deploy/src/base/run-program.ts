@@ -22,22 +22,26 @@ export async function runProgram(
 ): Promise<ProgramResult> {
   // @actions/exec finds git.exe only with this variable, and `update` starts the new program without it.
   if (process.platform === 'win32') process.env['PATHEXT'] ||= '.EXE';
+
   // Let /usr/bin/env search PATH. If @actions/exec searched it, it would print a line for each unreadable folder.
   const isDirect = isAbsolute(program) || process.platform === 'win32';
-  const [tool, words] = isDirect ? [program, args] : ['/usr/bin/env', [program, ...args]];
-  const quiet = { ...options, silent: true, ignoreReturnCode: true };
-  const ended = await getExecOutput(`"${tool}"`, [...words], quiet).catch((error: Error) => {
+  const tool = isDirect ? program : '/usr/bin/env';
+  const toolArgs = isDirect ? [...args] : [program, ...args];
+  const execOptions = { ...options, silent: true, ignoreReturnCode: true };
+  const result = await getExecOutput(`"${tool}"`, toolArgs, execOptions).catch((error: Error) => {
     // @actions/exec gives its errors no code.
     throw error.message.startsWith('Unable to locate executable file') ? notOnPath(program) : error;
   });
-  if (ended.exitCode === NOT_FOUND && /^\S*env: /.test(ended.stderr)) throw notOnPath(program);
+
+  if (result.exitCode === NOT_FOUND && /^\S*env: /.test(result.stderr)) throw notOnPath(program);
   // Every Mac has /usr/bin/git, but that file only starts the git of Apple's developer tools.
-  if (ended.exitCode !== 0 && /^(xcrun|xcode-select): /.test(ended.stderr))
+  if (result.exitCode !== 0 && /^(xcrun|xcode-select): /.test(result.stderr))
     throw notInstalled(
       `${program} needs Apple's developer tools, which this Mac lacks.`,
       'Install them with `xcode-select --install`.',
     );
-  return ended;
+
+  return result;
 }
 
 const notOnPath = (program: string): DeployError =>

@@ -1,7 +1,7 @@
 /**
- * Removes comments, empty lines, indentation and the blanks around `&&`, `||` and keywords from a shell script, because some SSH
- * servers refuse a command above 35000 bytes. They are removed inside strings
- * and here-documents too, so no script may rely on them.
+ * Removes comments, empty lines, indentation and the spaces around `&&`, `||` and keywords from a shell script, because
+ * some SSH servers refuse a command above 35000 bytes. They are removed inside strings and here-documents too, so no
+ * script may rely on them.
  */
 export const minifyScript = (text: string): string =>
   text

@@ -68,7 +68,7 @@ export type VerbInput =
 
 const WITH_SECRETS = ['hosts', 'service', 'revert-secrets'] as const;
 
-const byHand = { kind: 'change', needsReason: true } as const;
+const MANUAL_INTERVENTION = { kind: 'change', needsReason: true } as const;
 
 /**
  * All commands that act on a cluster's machines, by name. The same names serve as CLI commands, as modes of the GitHub
@@ -94,7 +94,7 @@ const DESCRIPTIONS = {
     confirmationQuestion: 'Do this?',
   },
   restart: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'restart',
     startsServices: true,
     inputs: WITH_SECRETS,
@@ -102,7 +102,7 @@ const DESCRIPTIONS = {
     confirmationQuestion: 'Restart them?',
   },
   reboot: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'reboot',
     startsServices: true,
     skipsClusterVerification: true,
@@ -112,7 +112,7 @@ const DESCRIPTIONS = {
     confirmationQuestion: 'Reboot them?',
   },
   register: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'register',
     stopsNoServingNode: true,
     skipsClusterVerification: true,
@@ -120,14 +120,14 @@ const DESCRIPTIONS = {
     confirmationQuestion: 'Register them?',
   },
   drop: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'drop',
     skipsClusterVerification: true,
     summary: 'drop registered nodes that cluster.yaml no longer names',
     confirmationQuestion: 'Drop them?',
   },
   rejoin: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'rejoin',
     startsServices: true,
     skipsClusterVerification: true,
@@ -137,7 +137,7 @@ const DESCRIPTIONS = {
     sentenceIfIdle: 'The node works. If you distrust its data, `stop` it first, then run `rejoin` again.',
   },
   recover: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'recover',
     stopsNoServingNode: true,
     inputs: ['lost', 'accept-loss'],
@@ -183,7 +183,7 @@ const DESCRIPTIONS = {
     summary: "show the last lines of the containers' and StarRocks' own logs, with recognised secrets masked",
   },
   stop: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'stop',
     skipsClusterVerification: true,
     summary: 'stop the whole cluster, or hosts that it can run without, for a planned power-off',
@@ -192,7 +192,7 @@ const DESCRIPTIONS = {
       'The next deploy starts these nodes again, unless their host has `maintenance: true` in cluster.yaml.',
   },
   start: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'start',
     stopsNoServingNode: true,
     startsServices: true,
@@ -202,7 +202,7 @@ const DESCRIPTIONS = {
     confirmationQuestion: 'Start them?',
   },
   adopt: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'adopt',
     deploysFiles: true,
     skipsClusterVerification: true,
@@ -210,7 +210,7 @@ const DESCRIPTIONS = {
     confirmationQuestion: 'Take them over?',
   },
   unlock: {
-    ...byHand,
+    ...MANUAL_INTERVENTION,
     intent: 'converge',
     inputs: ['hosts'],
     stopsNoServingNode: true,

@@ -1,2 +1,2 @@
-/** The release of this program, as in package.json. */
+/** The version of this program, as in package.json. */
 export const VERSION = '0.11.0';

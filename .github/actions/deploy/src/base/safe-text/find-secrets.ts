@@ -100,12 +100,12 @@ interface Lead extends Pick<ValueStart, 'unquotedEnd'> {
 /** A comment in front of a value is a secret too: it may hold the previous value. */
 function valuesAfter(leads: readonly Lead[], entry: string, gaps: SqlGaps): TextRange[] {
   // A value without quotes may begin like a comment, so both readings count.
-  const starts = leads.map(({ end, unquotedEnd }) => ({ at: gaps.endOfSpaces(end), unquotedEnd }));
+  const starts = leads.map(({ end, unquotedEnd }) => ({ offset: gaps.endOfSpaces(end), unquotedEnd }));
   const comments = starts
-    .map(({ at }) => ({ start: at, end: gaps.endOfGap(at) }))
+    .map(({ offset }) => ({ start: offset, end: gaps.endOfGap(offset) }))
     .filter(({ start, end }) => start < end && openingQuoteAt(entry, end) !== undefined);
 
-  const startsAfterComments = comments.map(({ end }) => ({ at: end, unquotedEnd: null }));
+  const startsAfterComments = comments.map(({ end }) => ({ offset: end, unquotedEnd: null }));
   return [...comments, ...valuesAt(entry, [...starts, ...startsAfterComments])];
 }
 

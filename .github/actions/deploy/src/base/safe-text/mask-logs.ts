@@ -30,6 +30,7 @@ export function createLogMasker(secrets: readonly string[]): LogMasker {
 /** Returns a masker for the consecutive parts of one log, each of which ends with a line break. */
 export function createLogStreamMasker(secrets: readonly string[]): LogMasker {
   const known = knownSecretsPattern(secrets);
+
   let lastEntry = '';
   return lines => {
     const text = lastEntry + lines;
@@ -44,13 +45,14 @@ function maskFrom(offset: number, text: string, known: RegExp | null): string {
   const ranges = [...unknownSecrets(text), ...(known === null ? [] : matchesOf(known, text).map(rangeOf))];
 
   let masked = '';
-  let done = offset;
+  let copiedUpTo = offset;
   for (const { start, end } of mergeRanges(ranges)) {
-    if (end <= done) continue;
-    masked += text.slice(done, start) + text.slice(Math.max(done, start), end).replace(/[^\n]+/g, MASK);
-    done = end;
+    if (end <= copiedUpTo) continue;
+    masked += text.slice(copiedUpTo, start) + text.slice(Math.max(copiedUpTo, start), end).replace(/[^\n]+/g, MASK);
+    copiedUpTo = end;
   }
-  return masked + text.slice(done);
+
+  return masked + text.slice(copiedUpTo);
 }
 
 function unknownSecrets(text: string): TextRange[] {

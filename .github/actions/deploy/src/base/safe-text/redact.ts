@@ -13,8 +13,9 @@ function base64Forms(secret: string): string[] {
     const text = Buffer.concat([Buffer.alloc(offset), bytes])
       .toString('base64')
       .replace(/=+$/, '');
-    const whole = Math.floor(((offset + bytes.length) * 8) / 6);
-    const inner = text.slice(Math.ceil((offset * 8) / 6), whole);
+    const endOfWholeCharacters = Math.floor(((offset + bytes.length) * 8) / 6);
+    const inner = text.slice(Math.ceil((offset * 8) / 6), endOfWholeCharacters);
+
     // Skip encodings of fewer than 8 characters, because they would also match harmless text.
     return inner.length >= 8 ? [inner, inner.replaceAll('+', '-').replaceAll('/', '_')] : [];
   });
@@ -24,6 +25,7 @@ function encodedForms(secret: string): string[] {
   const url = encodeURIComponent(secret);
   const base64 = Buffer.from(secret).toString('base64');
   const lines = secret.includes('\n') ? secret.split(/\r?\n/).filter(line => line.length >= 16) : [];
+
   return [
     secret,
     secret.trim(),
@@ -57,19 +59,22 @@ function createRedactor(secrets: readonly string[]): (text: string) => string {
 
 /** Matches each form of these secrets; null if there are none. */
 export function knownSecretsPattern(secrets: readonly string[]): RegExp | null {
-  const all = [...new Set(secrets.flatMap(encodedForms))].filter(form => form !== '');
-  if (all.length === 0) return null;
+  const forms = [...new Set(secrets.flatMap(encodedForms))].filter(form => form !== '');
+  if (forms.length === 0) return null;
+
   // Longest first: a short form must not replace a part of a longer one and leave the rest visible.
-  const pattern = all.sort((a, b) => b.length - a.length).map(form => form.replace(/[\\^$.*+?()[\]{}|/-]/g, '\\$&'));
-  return new RegExp(pattern.join('|'), 'g');
+  const alternatives = forms
+    .sort((a, b) => b.length - a.length)
+    .map(form => form.replace(/[\\^$.*+?()[\]{}|/-]/g, '\\$&'));
+  return new RegExp(alternatives.join('|'), 'g');
 }
 
 /** Masks every secret in all strings of the data. Call it before rendering, because escaped text can hide a secret. */
 export function redactData<T>(data: T, secrets: readonly string[]): T;
 export function redactData(data: unknown, secrets: readonly string[]): unknown {
-  const masked = createRedactor(secrets);
+  const redact = createRedactor(secrets);
   const walk = (value: unknown): unknown => {
-    if (typeof value === 'string') return masked(value);
+    if (typeof value === 'string') return redact(value);
     if (Array.isArray(value)) return value.map(walk);
     if (typeof value !== 'object' || value === null) return value;
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, walk(item)]));

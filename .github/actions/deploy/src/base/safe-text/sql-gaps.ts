@@ -28,11 +28,11 @@ export class SqlGaps {
 
   /** Returns where the next word begins. */
   endOfGap(start: number): number {
-    const at = this.endOfSpaces(start);
-    if (matchFrom(COMMENT_HERE, this.#text, at) === null) return at;
+    const offset = this.endOfSpaces(start);
+    if (matchFrom(COMMENT_HERE, this.#text, offset) === null) return offset;
 
     this.#endsByStart ??= findEndsOfGaps(this.#text);
-    return this.#endsByStart[at] ?? at;
+    return this.#endsByStart[offset] ?? offset;
   }
 }
 
@@ -45,14 +45,14 @@ function findEndsOfGaps(text: string): Int32Array {
   let endOfBlock = 0;
   let endOfLine = text.length;
 
-  for (let at = text.length - 1; at >= 0; at--) {
-    if (text.startsWith('*/', at + '/*'.length)) endOfBlock = at + '/**/'.length;
-    if (matchFrom(LINE_BREAK_HERE, text, at) !== null) endOfLine = at;
+  for (let offset = text.length - 1; offset >= 0; offset--) {
+    if (text.startsWith('*/', offset + '/*'.length)) endOfBlock = offset + '/**/'.length;
+    if (matchFrom(LINE_BREAK_HERE, text, offset) !== null) endOfLine = offset;
 
-    let next = at + (matchFrom(ONE_SPACE_HERE, text, at)?.[0].length ?? 0);
-    if (text.startsWith('/*', at)) next = endOfBlock;
-    if (text.startsWith('--', at)) next = endOfLine;
-    ends[at] = next > at ? (ends[next] ?? at) : at;
+    let next = offset + (matchFrom(ONE_SPACE_HERE, text, offset)?.[0].length ?? 0);
+    if (text.startsWith('/*', offset)) next = endOfBlock;
+    if (text.startsWith('--', offset)) next = endOfLine;
+    ends[offset] = next > offset ? (ends[next] ?? offset) : offset;
   }
   return ends;
 }

@@ -3,7 +3,7 @@ import { matchFrom, rangeOf, type TextRange } from './text-search.ts';
 
 /** The place where a value begins. */
 export interface ValueStart {
-  readonly at: number;
+  readonly offset: number;
   /** A global pattern that finds the end of a value without quotes; null if only a value in quotes counts. */
   readonly unquotedEnd: RegExp | null;
 }
@@ -12,9 +12,9 @@ const OPENING_QUOTE = /\\{0,7}["']/y;
 const QUOTES = /[\\"']*/y;
 const ANY_QUOTE = /(?<!\\)\\*["']/g;
 
-/** Returns the quote that opens at `at`, if one does. JSON may have escaped it, also repeatedly. */
-export const openingQuoteAt = (entry: string, at: number): string | undefined =>
-  matchFrom(OPENING_QUOTE, entry, at)?.[0];
+/** Returns the quote that opens at `offset`, if one does. JSON may have escaped it, also repeatedly. */
+export const openingQuoteAt = (entry: string, offset: number): string | undefined =>
+  matchFrom(OPENING_QUOTE, entry, offset)?.[0];
 
 /**
  * Returns the values, without their quotes. A value that does not end, because StarRocks has cut it, takes the rest.
@@ -24,13 +24,13 @@ export function valuesAt(entry: string, starts: readonly ValueStart[]): TextRang
   const lastValueByKind = new Map<string | RegExp, TextRange>();
 
   return starts
-    .toSorted((a, b) => a.at - b.at)
-    .flatMap(({ at, unquotedEnd }) => {
-      const quote = openingQuoteAt(entry, at);
+    .toSorted((a, b) => a.offset - b.offset)
+    .flatMap(({ offset, unquotedEnd }) => {
+      const quote = openingQuoteAt(entry, offset);
       const kind = quote ?? unquotedEnd;
       if (kind === null) return [];
 
-      const start = at + (quote?.length ?? 0);
+      const start = offset + (quote?.length ?? 0);
       const last = lastValueByKind.get(kind);
       if (last?.start === start) return [];
 
@@ -49,10 +49,10 @@ const endOfValue = (entry: string, start: number, kind: string | RegExp): number
   typeof kind === 'string' ? closingQuote(entry, start, kind) : (matchFrom(kind, entry, start)?.index ?? entry.length);
 
 function closingQuote(entry: string, start: number, quote: string): number {
-  for (let found = matchFrom(ANY_QUOTE, entry, start); found !== null; found = ANY_QUOTE.exec(entry)) {
-    const { end } = rangeOf(found);
+  for (let match = matchFrom(ANY_QUOTE, entry, start); match !== null; match = ANY_QUOTE.exec(entry)) {
+    const { end } = rangeOf(match);
     // An escaped backslash is twice as long as the quote. Any other number of backslashes escapes the quote.
-    const isUnescaped = found[0].endsWith(quote) && (found[0].length - quote.length) % (2 * quote.length) === 0;
+    const isUnescaped = match[0].endsWith(quote) && (match[0].length - quote.length) % (2 * quote.length) === 0;
     if (!isUnescaped) continue;
 
     // At the very end, a second quote closes the statement that an error quotes.
