@@ -21,12 +21,14 @@ export async function checkGitHubAccess(
   const isReviewed = (await nullOnDeployError(readReviewers())) === true;
   const operators = await checkOperatorsOnMain(github, isReviewed ? 'warn' : 'fail');
   if (!features.hasProtection) return [operators];
+
   const judgeReviewers = async (): Promise<SettingVerdict> => {
     if (await readReviewers()) return ['ok', 'has reviewers'];
-    const seen = 'has no reviewers, so no run waits for an approval';
-    if (features.hasReviewers === null) return ['warn', `${seen}. Skip this unless you are on Enterprise`];
-    return [operators.level === 'fail' ? 'fail' : 'warn', seen];
+    const finding = 'has no reviewers, so no run waits for an approval';
+    if (features.hasReviewers === null) return ['warn', `${finding}. Skip this unless you are on Enterprise`];
+    return [operators.level === 'fail' ? 'fail' : 'warn', finding];
   };
+
   return Promise.all([
     operators,
     ...(await checkCodeOwnersOnMain(github)),
@@ -53,25 +55,31 @@ async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVe
       'has reviewers, for whom every plan and drift run waits',
       adviceFix(`Move them to ${approvalEnvironmentOf(name)}, under Settings, Environments.`),
     ];
-  const open = 'can be used from every branch, so everybody who can push can read the secrets';
-  const policy = environment.deployment_branch_policy;
-  if (!policy) return ['fail', open];
-  if (policy.custom_branch_policies !== true) {
+
+  const openToAllFinding = 'can be used from every branch, so everybody who can push can read the secrets';
+  const branchPolicy = environment.deployment_branch_policy;
+  if (!branchPolicy) return ['fail', openToAllFinding];
+  if (branchPolicy.custom_branch_policies !== true) {
     // With "Protected branches only", GitHub admits every branch until one has a protection rule. A ruleset is none.
     const isProtected = (await github.find('branches/main/protection')) !== null;
-    return isProtected ? ['warn', 'can be used from every protected branch, not only from main'] : ['fail', open];
+    return isProtected
+      ? ['warn', 'can be used from every protected branch, not only from main']
+      : ['fail', openToAllFinding];
   }
+
   const path = `environments/${name}/deployment-branch-policies`;
-  const { branch_policies: all } = await github.get<BranchPolicies>(`${path}?per_page=100`);
-  const others = all.filter(one => one.name !== 'main' || one.type === 'tag');
+  const { branch_policies: policies } = await github.get<BranchPolicies>(`${path}?per_page=100`);
+  const otherPolicies = policies.filter(policy => policy.name !== 'main' || policy.type === 'tag');
+  const lacksMain = otherPolicies.length === policies.length;
   const fixes = [
-    ...(others.length === all.length ? [`${ghApiCommand('POST', path)} -f name=main`] : []),
-    ...others.map(({ id }) => ghApiCommand('DELETE', `${path}/${id}`)),
+    ...(lacksMain ? [`${ghApiCommand('POST', path)} -f name=main`] : []),
+    ...otherPolicies.map(({ id }) => ghApiCommand('DELETE', `${path}/${id}`)),
   ];
   if (fixes.length === 0) return ['ok', 'is only for main'];
+
   return [
     'fail',
-    `must be only for the branch main, but allows ${all.map(one => one.name).join(', ') || 'none'}`,
+    `must be only for the branch main, but allows ${policies.map(policy => policy.name).join(', ') || 'none'}`,
     lineFix(fixes.join(' && ')),
   ];
 }

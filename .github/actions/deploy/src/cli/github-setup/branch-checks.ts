@@ -26,6 +26,7 @@ export async function checkDefaultBranch(
   { defaultBranch }: RepositoryFeatures,
 ): Promise<MachineCheck[]> {
   if (defaultBranch === 'main') return [];
+
   const rename = lineFix(renameToMainCommand(defaultBranch));
   const judge = async (): Promise<SettingVerdict> =>
     (await fetchBranchTip(github, 'main')) === null
@@ -43,16 +44,20 @@ export function checkRulesOfMain(github: GitHub, features: RepositoryFeatures): 
   return checkSetting('branch main', lineFix(`${requireReview} && ${REQUIRE_GATE_LINE}`), async () => {
     const rules = await fetchRulesOfMain(github);
     // Only an administrator may read the protection rule. It cannot weaken the rulesets, so they may be enough.
-    const reading = fetchProtectionOfMain(github);
-    const protection = (await nullOnDeployError(reading)) ?? {};
+    const protectionRead = fetchProtectionOfMain(github);
+    const protection = (await nullOnDeployError(protectionRead)) ?? {};
+
     const flaws = [
       { clause: reviewFlaw(rules, protection), fix: requireReview },
       { clause: await gateFlaw(github, rules, protection), fix: REQUIRE_GATE_LINE },
     ].filter(({ clause }) => clause !== null);
     if (flaws.length === 0) return PROTECTED;
+
     // An unread protection rule may have what the rulesets lack, so its error makes the result unknown.
-    await reading;
-    return ['warn', flaws.map(({ clause }) => clause).join('. It '), lineFix(flaws.map(({ fix }) => fix).join(' && '))];
+    await protectionRead;
+
+    const finding = flaws.map(({ clause }) => clause).join('. It ');
+    return ['warn', finding, lineFix(flaws.map(({ fix }) => fix).join(' && '))];
   });
 }
 
@@ -64,7 +69,9 @@ const PROTECTED: SettingVerdict = [
 /** Returns a clause that continues "The branch main"; null if all is well. */
 function reviewFlaw(rules: readonly BranchRule[], protection: BranchProtection): string | null {
   const reviews = [...rules.map(({ parameters }) => parameters), protection.required_pull_request_reviews];
-  if (!reviews.some(one => (one?.required_approving_review_count ?? 0) > 0)) return 'does not require a review';
+  const requiresReview = reviews.some(review => (review?.required_approving_review_count ?? 0) > 0);
+  if (!requiresReview) return 'does not require a review';
+
   return requiresCodeOwnerReview(rules, protection)
     ? null
     : 'does not require a review from code owners after the last push, so a writer can merge a program that runs with the SSH key';
@@ -76,13 +83,17 @@ async function gateFlaw(
   rules: readonly BranchRule[],
   { required_status_checks: checks, enforce_admins }: BranchProtection,
 ): Promise<string | null> {
-  const gateRules = rules.filter(rule => rule.parameters?.required_status_checks?.some(one => one.context === 'gate'));
+  const gateRules = rules.filter(rule =>
+    rule.parameters?.required_status_checks?.some(check => check.context === 'gate'),
+  );
   const isInProtection = checks?.contexts?.includes('gate') === true;
   if (gateRules.length === 0 && !isInProtection) return 'does not require the check gate on an up-to-date branch';
+
   const isStrict =
     checks?.strict === true ||
     rules.some(({ type, parameters }) => type === 'merge_queue' || parameters?.strict_required_status_checks_policy);
   if (!isStrict) return 'does not require up-to-date branches, so two merges can leave generated/ stale';
+
   if (isInProtection && enforce_admins?.enabled !== false) return null;
   const bypasses = await Promise.all(gateRules.map(rule => canBeBypassed(github, rule, rules)));
   return bypasses.includes(false) ? null : 'lets a person who bypasses the review skip the check gate too';

@@ -125,8 +125,10 @@ function copyCommands(copy: string, { hosts }: ClusterJson): string[] {
           },
         ],
   );
-  return [...groupBy(logins, ({ port, jump }) => `-p ${port}${jump}`)].map(([options, alike]) => {
-    const targets = new Set(alike.map(({ user, host }) => shellQuote(`${user}@${host}`)));
+
+  const loginsByOptions = groupBy(logins, ({ port, jump }) => `-p ${port}${jump}`);
+  return [...loginsByOptions].map(([options, group]) => {
+    const targets = new Set(group.map(({ user, host }) => shellQuote(`${user}@${host}`)));
     return `echo ${[...targets].join(' ')} | xargs -n 1 ${copy} ${options}`;
   });
 }

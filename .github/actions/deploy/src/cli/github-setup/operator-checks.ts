@@ -26,8 +26,8 @@ import { HERE } from '../../report/doctor-report.ts';
 import { ADD_OPERATOR_FIX } from './commands.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
-const LIST = `file ${OPERATORS_FILE}`;
-const OWNERS = 'file CODEOWNERS';
+const OPERATORS_CHECK = `file ${OPERATORS_FILE}`;
+const CODE_OWNERS_CHECK = 'file CODEOWNERS';
 
 async function fetchFileOfMain(github: GitHub, path: string): Promise<Buffer | null> {
   const content = (await github.find<{ readonly content?: string }>(`contents/${path}?ref=main`))?.content;
@@ -36,24 +36,26 @@ async function fetchFileOfMain(github: GitHub, path: string): Promise<Buffer | n
 
 /** Returns null if nobody has tried to write a list. @throws GitHubError */
 async function fetchOperators(github: GitHub): Promise<Operators | null> {
-  const saved = await fetchFileOfMain(github, OPERATORS_FILE);
-  if (saved !== null) return parseOperators(saved);
+  const content = await fetchFileOfMain(github, OPERATORS_FILE);
+  if (content !== null) return parseOperators(content);
+
   const folder = posix.dirname(OPERATORS_FILE);
   const entries = await github.find<readonly { readonly name: string }[]>(`contents/${folder}?ref=main`);
-  const near = entries?.find(({ name }) => isNamedLikeOperators(name));
-  return near === undefined ? null : { logins: [], ignoredLines: [], misnamedFile: `${folder}/${near.name}` };
+  const misnamed = entries?.find(({ name }) => isNamedLikeOperators(name));
+  return misnamed === undefined ? null : { logins: [], ignoredLines: [], misnamedFile: `${folder}/${misnamed.name}` };
 }
 
 /** @param ifMissing `fail` if nothing else limits who can change the cluster */
 export const checkOperatorsOnMain = (github: GitHub, ifMissing: 'warn' | 'fail'): Promise<MachineCheck> =>
-  checkSetting(LIST, ADD_OPERATOR_FIX, async () => {
+  checkSetting(OPERATORS_CHECK, ADD_OPERATOR_FIX, async () => {
     const operators = await fetchOperators(github);
-    if (operators !== null) return judgeList(operators);
+    if (operators !== null) return judgeOperators(operators);
+
     const danger = ifMissing === 'fail' ? 'everybody with write access can change the cluster, and ' : '';
     return [ifMissing, `is not on main, so ${danger}a failure mentions nobody`];
   });
 
-function judgeList({ logins, ignoredLines, misnamedFile }: Operators): SettingVerdict {
+function judgeOperators({ logins, ignoredLines, misnamedFile }: Operators): SettingVerdict {
   if (misnamedFile !== undefined)
     return [
       'fail',
@@ -73,12 +75,15 @@ function judgeList({ logins, ignoredLines, misnamedFile }: Operators): SettingVe
 export async function checkCodeOwnersOnMain(github: GitHub): Promise<MachineCheck[]> {
   const operators = await nullOnDeployError(fetchOperators(github));
   if (operators === null || operators.logins.length === 0) return [];
-  return [await checkSetting(OWNERS, lineFix(spellCommand('compile')), () => judgeCodeOwners(github, operators))];
+  return [
+    await checkSetting(CODE_OWNERS_CHECK, lineFix(spellCommand('compile')), () => judgeCodeOwners(github, operators)),
+  ];
 }
 
 async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<SettingVerdict> {
-  const [first, ...others] = humanOperators(operators);
+  const [first, ...otherOperators] = humanOperators(operators);
   if (first === undefined) return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_FIX];
+
   const gap = codeOwnersGap(operators, await fetchCodeOwners(github));
   if (gap !== null)
     return [
@@ -86,6 +91,7 @@ async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<Se
       codeOwnersGapClause(gap),
       { todo: 'Run this, and commit the result to main.', command: codeOwnersFixCommand(gap) },
     ];
+
   const { errors = [] } = (await github.find<CodeOwnersErrors>('codeowners/errors?ref=main')) ?? {};
   const [error] = errors;
   if (error !== undefined)
@@ -94,7 +100,8 @@ async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<Se
       `has lines that GitHub rejects: ${error.kind} in line ${error.line} of ${error.path}`,
       adviceFix(`Each operator needs write access. Remove the others from ${OPERATORS_FILE}.`),
     ];
-  if (others.length > 0) return ['ok', 'names the operators'];
+  if (otherOperators.length > 0) return ['ok', 'names the operators'];
+
   // GitHub does not document this case, and the reports of its users differ. So assume the worse one.
   const danger = `names only ${first}. GitHub may ask no code owner to review a pull request of ${first}, so another writer could push a program to it, approve it and merge it`;
   const advice = 'List a second operator, or give nobody else write access';
@@ -109,28 +116,30 @@ interface CodeOwnersErrors {
 
 async function fetchCodeOwners(github: GitHub): Promise<CodeOwnersFile | null> {
   for (const path of CODE_OWNERS_FILES) {
-    const saved = await fetchFileOfMain(github, path);
-    if (saved !== null) return { path, text: saved.toString() };
+    const content = await fetchFileOfMain(github, path);
+    if (content !== null) return { path, text: content.toString() };
   }
   return null;
 }
 
 /** Returns what is wrong with the list and with CODEOWNERS in a checkout. It needs no token. */
 export function checkOperatorsInCheckout(top: string): MachineCheck[] {
-  const [operators, gap] = [readOperators(top), readCodeOwnersGap(top)];
-  const found: MachineCheck[] = [];
+  const operators = readOperators(top);
+  const gap = readCodeOwnersGap(top);
+
+  const checks: MachineCheck[] = [];
   if (operators !== null) {
-    const [level, seen, fix = ADD_OPERATOR_FIX] = judgeList(operators);
+    const [level, seen, fix = ADD_OPERATOR_FIX] = judgeOperators(operators);
     // A deploy from a terminal does not need the list, so nothing here fails.
-    if (level !== 'ok') found.push({ host: HERE, check: LIST, level: 'warn', seen, fix });
+    if (level !== 'ok') checks.push({ host: HERE, check: OPERATORS_CHECK, level: 'warn', seen, fix });
   }
   if (gap !== null)
-    found.push({
+    checks.push({
       host: HERE,
-      check: OWNERS,
+      check: CODE_OWNERS_CHECK,
       level: 'warn',
       seen: codeOwnersGapClause(gap),
       fix: lineFix(codeOwnersFixCommand(gap)),
     });
-  return found;
+  return checks;
 }

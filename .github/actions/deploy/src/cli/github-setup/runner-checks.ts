@@ -15,13 +15,17 @@ const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'i
 /** Judges a cluster without the variable STARROCKS_RUNNER. @param cluster null if it is not compiled */
 export function judgeHostedRunners(cluster: ClusterJson | null): SettingVerdict {
   const networks = new BlockList();
-  for (const [address = '', prefix] of PRIVATE_NETWORKS.map(one => one.split('/')))
+  for (const [address = '', prefix] of PRIVATE_NETWORKS.map(network => network.split('/')))
     networks.addSubnet(address, Number(prefix), familyOf(address));
-  const entries = cluster?.hosts.map(({ ssh }) => (ssh.bastion ?? ssh).host) ?? [];
-  const hidden = entries.find(host => isIP(host) !== 0 && networks.check(host, familyOf(host)));
-  if (hidden !== undefined) return ['fail', `is not set, and GitHub's hosted runners cannot reach ${hidden}`];
-  const isOpen = cluster?.hosts.every(({ ssh }) => ssh.bastion !== null || isIP(ssh.host) === 4) === true;
-  if (isOpen) return ['ok', `is not set, so GitHub's hosted runners must be allowed to connect to ${entries[0]}`];
+
+  const entryHosts = cluster?.hosts.map(({ ssh }) => (ssh.bastion ?? ssh).host) ?? [];
+  const privateAddress = entryHosts.find(host => isIP(host) !== 0 && networks.check(host, familyOf(host)));
+  if (privateAddress !== undefined)
+    return ['fail', `is not set, and GitHub's hosted runners cannot reach ${privateAddress}`];
+
+  const isReachable = cluster?.hosts.every(({ ssh }) => ssh.bastion !== null || isIP(ssh.host) === 4) === true;
+  if (isReachable)
+    return ['ok', `is not set, so GitHub's hosted runners must be allowed to connect to ${entryHosts[0]}`];
   return ['warn', "is not set. Skip this if GitHub's hosted runners can reach the machines"];
 }
 
@@ -30,23 +34,27 @@ export async function checkGitHubRunners(
   features: RepositoryFeatures,
   cluster: ClusterJson | null,
 ): Promise<MachineCheck[]> {
-  const reading = fetchVariable(github, features, 'STARROCKS_RUNNER');
-  const label = await nullOnDeployError(reading);
+  const labelRead = fetchVariable(github, features, 'STARROCKS_RUNNER');
+  const label = await nullOnDeployError(labelRead);
   const noneHosted: SettingVerdict = ['fail', 'is not set, and Enterprise Server has no hosted runners'];
   const variables = await Promise.all([
     checkSetting('variable STARROCKS_RUNNER', lineFix(SET_RUNNER_LINE), async () => {
-      if ((await reading) !== null) return ['ok', `is ${label}`];
+      if ((await labelRead) !== null) return ['ok', `is ${label}`];
       const [level, seen] = features.hasHostedRunners ? judgeHostedRunners(cluster) : noneHosted;
       return [level, level === 'ok' ? seen : `${seen}. ${RUNNER_ADVICE}`];
     }),
     checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_FIX, async () => {
-      const own = await fetchVariable(github, features, 'STARROCKS_PULL_REQUEST_RUNNER');
-      if (own === null) return features.hasHostedRunners ? ['ok', 'is not needed'] : noneHosted;
-      const isShared = label !== null && (own === label || [own, label].includes('self-hosted'));
-      return isShared ? ['warn', 'lets pull requests run on the runners that get the SSH key'] : ['ok', `is ${own}`];
+      const pullRequestLabel = await fetchVariable(github, features, 'STARROCKS_PULL_REQUEST_RUNNER');
+      if (pullRequestLabel === null) return features.hasHostedRunners ? ['ok', 'is not needed'] : noneHosted;
+      const isShared =
+        label !== null && (pullRequestLabel === label || [pullRequestLabel, label].includes('self-hosted'));
+      return isShared
+        ? ['warn', 'lets pull requests run on the runners that get the SSH key']
+        : ['ok', `is ${pullRequestLabel}`];
     }),
   ]);
   if (label === null) return variables;
+
   const runners = fetchRunners(github, features, label);
   return Promise.all([
     ...variables,
@@ -58,12 +66,12 @@ export async function checkGitHubRunners(
     checkSetting('access to the runners', ISOLATION_ADVICE, async () =>
       judgeIsolation(await nullOnDeployError(runners), features),
     ),
-    ...(cluster?.images_over_ssh ? [warnOfMissingDocker()] : []),
+    ...(cluster?.images_over_ssh ? [missingDockerWarning()] : []),
   ]);
 }
 
 /** GitHub does not say whether a runner has Docker. */
-const warnOfMissingDocker = (): Promise<MachineCheck> =>
+const missingDockerWarning = (): Promise<MachineCheck> =>
   checkSetting(
     'Docker on the runners',
     adviceFix(`Use a registry mirror, or deploy new images from a terminal: see ${RUNNERS_PAGE}`),
@@ -76,6 +84,7 @@ const ISOLATION_ADVICE = adviceFix(
 
 function judgeCount(runners: readonly Runner[]): SettingVerdict {
   const count = runners.filter(({ status }) => status === 'online').length;
+
   if (count === 0) return ['warn', 'none is online, so all jobs stay queued, unless runners start on demand'];
   return count === 1
     ? ['warn', 'one is online, so a repair waits behind a backup or a deploy']
@@ -86,9 +95,10 @@ function judgeCount(runners: readonly Runner[]): SettingVerdict {
 function judgeIsolation(runners: readonly Runner[] | null, { isPublic }: RepositoryFeatures): SettingVerdict {
   const danger = `any branch${isPublic ? ' or fork' : ''} can run code on a self-hosted runner, reach the machines from there, and leave something behind that reads the SSH key`;
   if (runners === null || runners.length === 0) return ['warn', `could not be checked. By default, ${danger}`];
-  const open = runners.filter(({ isOnlyForMain }) => !isOnlyForMain);
-  if (open.length === 0) return ['ok', 'only workflows on main can use them'];
-  if (open.every(({ ephemeral }) => ephemeral === true))
+
+  const unrestrictedRunners = runners.filter(({ isOnlyForMain }) => !isOnlyForMain);
+  if (unrestrictedRunners.length === 0) return ['ok', 'only workflows on main can use them'];
+  if (unrestrictedRunners.every(({ ephemeral }) => ephemeral === true))
     return [
       'warn',
       `they are ephemeral, which protects the key, but any branch${isPublic ? ' or fork' : ''} can reach the machines' ports from them`,
@@ -111,13 +121,15 @@ async function fetchVariable(
   { organization }: RepositoryFeatures,
   name: string,
 ): Promise<string | null> {
-  const own = await github.find<Variable>(`actions/variables/${name}`);
-  if (own !== null || organization === null) return own?.value ?? null;
+  const ofRepository = await github.find<Variable>(`actions/variables/${name}`);
+  if (ofRepository !== null || organization === null) return ofRepository?.value ?? null;
+
   for (let page = 1; ; page += 1) {
     const path = `actions/organization-variables?per_page=${VARIABLES_PER_PAGE}&page=${page}`;
     const variables = (await github.find<{ readonly variables: readonly Variable[] }>(path))?.variables ?? [];
-    const found = variables.find(one => one.name === name);
-    if (found !== undefined || variables.length < VARIABLES_PER_PAGE) return found?.value ?? null;
+    const match = variables.find(variable => variable.name === name);
+    const isLastPage = variables.length < VARIABLES_PER_PAGE;
+    if (match !== undefined || isLastPage) return match?.value ?? null;
   }
 }
 
@@ -141,20 +153,22 @@ async function fetchRunners(
   { organization, name }: RepositoryFeatures,
   label: string,
 ): Promise<Runner[]> {
-  const listed = async (path: string): Promise<Runner[]> =>
-    (await github.get<{ readonly runners: readonly Runner[] }>(`${path}/runners?per_page=100`)).runners.filter(
-      ({ labels }) => labels.some(one => one.name.toLowerCase() === label.toLowerCase()),
-    );
-  const own = await listed('actions');
-  if (own.length > 0 || organization === null) return own;
+  const listRunnersWithLabel = async (path: string): Promise<Runner[]> => {
+    const { runners } = await github.get<{ readonly runners: readonly Runner[] }>(`${path}/runners?per_page=100`);
+    return runners.filter(({ labels }) => labels.some(({ name }) => name.toLowerCase() === label.toLowerCase()));
+  };
+
+  const ofRepository = await listRunnersWithLabel('actions');
+  if (ofRepository.length > 0 || organization === null) return ofRepository;
+
   const path = `/orgs/${organization}/actions/runner-groups`;
   const { runner_groups } = await github.get<{ readonly runner_groups: readonly RunnerGroup[] }>(
     `${path}?visible_to_repository=${name}&per_page=100`,
   );
-  const groups = runner_groups.map(async ({ id, restricted_to_workflows = false, selected_workflows = [] }) => {
+  const runnersByGroup = runner_groups.map(async ({ id, restricted_to_workflows = false, selected_workflows = [] }) => {
     const isOnlyForMain =
-      restricted_to_workflows && selected_workflows.every(one => /@(refs\/heads\/)?main$/.test(one));
-    return (await listed(`${path}/${id}`)).map(runner => ({ ...runner, isOnlyForMain }));
+      restricted_to_workflows && selected_workflows.every(workflow => /@(refs\/heads\/)?main$/.test(workflow));
+    return (await listRunnersWithLabel(`${path}/${id}`)).map(runner => ({ ...runner, isOnlyForMain }));
   });
-  return (await Promise.all(groups)).flat();
+  return (await Promise.all(runnersByGroup)).flat();
 }

@@ -28,6 +28,7 @@ export interface ClusterWithWorkflows {
 export function checkPassedSecrets({ cluster, workflows }: ClusterWithWorkflows): MachineCheck[] {
   const gaps = cluster === null ? [] : secretGapsOf(cluster, workflows);
   if (gaps.length === 0) return [];
+
   const seen = `${secretGapsClause(gaps)}. Add the lines, and commit them to main`;
   return [{ host: HERE, check: 'workflows', level: 'fail', seen, fix: lineFix(spellCommand(CLOSE_SECRET_GAPS)) }];
 }
@@ -38,6 +39,7 @@ export function passSecretsInWorkflows(top: string, cluster: ClusterJson): strin
     const edited = withSecretsOfCluster(path, text, cluster);
     return edited === text ? [] : { path, edited };
   });
+
   for (const { path, edited } of changed) writeFileAtomically(join(top, path), edited);
   return changed.map(({ path }) => path);
 }
@@ -49,21 +51,20 @@ export function checkStoredSecrets(
   { cluster, workflows }: ClusterWithWorkflows,
 ): Promise<MachineCheck[]> {
   const names = gitHubSecretsOf(cluster, workflows);
-  const [path, place] =
-    environment === null
-      ? ['actions', 'the repository']
-      : [`environments/${environment}`, `the environment ${environment}`];
-  const listed = github.find<{ readonly secrets: readonly { readonly name: string }[] }>(
+  const path = environment === null ? 'actions' : `environments/${environment}`;
+  const place = environment === null ? 'the repository' : `the environment ${environment}`;
+  const listing = github.find<{ readonly secrets: readonly { readonly name: string }[] }>(
     `${path}/secrets?per_page=100`,
   );
-  const check = (name: string, command: string) =>
-    checkSetting(`secret ${name}`, lineFix(command), async () =>
-      (await listed)?.secrets.some(one => one.name === name.toUpperCase())
-        ? ['ok', 'is there']
-        : ['fail', `is not in ${place}`],
-    );
+
+  const checkSecret = (name: string, command: string) =>
+    checkSetting(`secret ${name}`, lineFix(command), async () => {
+      const isStored = (await listing)?.secrets.some(secret => secret.name === name.toUpperCase());
+      return isStored ? ['ok', 'is there'] : ['fail', `is not in ${place}`];
+    });
+
   return Promise.all([
-    ...names.map(name => check(name, secretCommand(name, environment))),
-    check('SSH_PRIVATE_KEY', deployKeyCommand(environment, cluster)),
+    ...names.map(name => checkSecret(name, secretCommand(name, environment))),
+    checkSecret('SSH_PRIVATE_KEY', deployKeyCommand(environment, cluster)),
   ]);
 }

@@ -32,32 +32,35 @@ export async function checkGitHubSettings(
   { repository, host, environment, cluster, workflows }: GitHubSetup,
   env: ProcessEnvironment,
 ): Promise<MachineCheck[]> {
-  const unknown = (seen: string, line: string): MachineCheck[] => [
+  const uncheckedResult = (seen: string, line: string): MachineCheck[] => [
     { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, fix: lineFix(line) },
   ];
+
   const server = host ?? defaultGitHubServer(env);
   const token = tokenForServer(server, env);
   const byHand = 'or follow the steps below by hand';
   if (repository === null || host === null)
-    return unknown('this clone has no origin there', `Push it to GitHub first; ${byHand}`);
+    return uncheckedResult('this clone has no origin there', `Push it to GitHub first; ${byHand}`);
   if (token === null)
-    return unknown(
+    return uncheckedResult(
       `no token for ${server} was given, so nothing was checked`,
       `${ghTokenExportShellCommand(server)}; ${byHand}`,
     );
   if (!(await isGitHubServer(server, env)))
-    return unknown(
+    return uncheckedResult(
       `${server} does not answer as a GitHub server, so it got no token`,
       'Follow the steps below by hand',
     );
+
   const github = createGitHubClient({ token, repository, apiUrl: apiUrlOfServer(server, env) });
   const features = await fetchRepositoryFeatures(github, repository, server).catch(error => {
     if (error instanceof DeployError) return error;
     throw error;
   });
   if (features instanceof DeployError)
-    return unknown(features.message, `Give a token of an administrator of ${repository}; ${byHand}`);
-  const all = await Promise.all([
+    return uncheckedResult(features.message, `Give a token of an administrator of ${repository}; ${byHand}`);
+
+  const checks = await Promise.all([
     checkSetting('repository', NO_FIX, async () => judgePlan(features)),
     checkDefaultBranch(github, features),
     checkPassedSecrets({ cluster, workflows }),
@@ -67,7 +70,7 @@ export async function checkGitHubSettings(
     features.hasIssues ? [] : NO_ISSUES,
     checkStoredSecrets(github, features.hasProtection ? environment : null, { cluster, workflows }),
   ]);
-  return all.flat();
+  return checks.flat();
 }
 
 function judgePlan({ isPublic, hasProtection }: RepositoryFeatures): SettingVerdict {
