@@ -50,12 +50,16 @@ interface BackupOptions extends TerminalOptions {
 /** Makes a backup, or shows those that are in the bucket. */
 async function backup({ list, rules, ...options }: BackupOptions): Promise<number> {
   if (list !== true) return runClusterCommandInTerminal('backup', options);
-  const found = await listBackups(await runInputFromCliOptions('backup', options), process.env);
+
+  const backups = await listBackups(await runInputFromCliOptions('backup', options), process.env);
   if (rules === true) {
     const { cluster } = await readDesiredState(options.generated);
-    process.stdout.write(renderBackupPrometheusRules(cluster, found));
+    process.stdout.write(renderBackupPrometheusRules(cluster, backups));
     return 0;
   }
-  process.stdout.write(options.json === true ? `${JSON.stringify(found, null, 2)}\n` : `${backupListText(found)}\n`);
+
+  process.stdout.write(
+    options.json === true ? `${JSON.stringify(backups, null, 2)}\n` : `${backupListText(backups)}\n`,
+  );
   return 0;
 }

@@ -49,12 +49,15 @@ function compileWindowSchedule({ cluster, check }: CompileOptions): void {
 function compileCodeOwners({ cluster, check }: CompileOptions): number {
   const top = repositoryRootOf(cluster);
   for (const mistake of mistakesInOperators(readOperators(top))) printNotice(`warning: ${mistake}`);
+
   const gap = readCodeOwnersGap(top);
   if (gap === null || gap.kind === 'foreign') return 0;
+
   if (check === true) {
     printNotice(codeOwnersGapSentence(gap));
     return gap.kind === 'stale' ? 2 : 0;
   }
+
   writeFileAtomically(join(top, gap.path), gap.text);
   printNotice(`${gap.path} is written from ${OPERATORS_FILE}.`);
   return 0;

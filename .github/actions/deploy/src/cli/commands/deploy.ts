@@ -94,17 +94,17 @@ async function deployWaitingSteps(options: TerminalOptions): Promise<number> {
 type PendingCommit = () => Promise<void>;
 
 function planAndDeploy(options: TerminalOptions): Promise<number> {
-  let pending: PendingCommit | null = null;
+  let pendingCommit: PendingCommit | null = null;
   return runClusterCommandInTerminal('deploy', options, {
-    plan: async given => {
-      const shown = await prepareAndPlan(given);
+    plan: async planOptions => {
+      const plan = await prepareAndPlan(planOptions);
       // Some changes need no step, such as `maintenance: true`.
-      const isChange = (shown.waves.length > 0 || shown.uncommitted === true) && !isPlanRefused(shown);
-      pending = isChange ? await offerCommit(given, `${shown.cluster}: ${shown.headline ?? 'deploy'}`) : null;
-      return pending === null ? shown : { ...shown, uncommitted: false };
+      const isChange = (plan.waves.length > 0 || plan.uncommitted === true) && !isPlanRefused(plan);
+      pendingCommit = isChange ? await offerCommit(planOptions, `${plan.cluster}: ${plan.headline ?? 'deploy'}`) : null;
+      return pendingCommit === null ? plan : { ...plan, uncommitted: false };
     },
-    afterConsent: async () => pending?.(),
-    afterSuccess: sayWhereToConnect,
+    afterConsent: async () => pendingCommit?.(),
+    afterSuccess: printConnectCommand,
   });
 }
 
@@ -115,11 +115,11 @@ function planAndDeploy(options: TerminalOptions): Promise<number> {
 async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
   await prepareCheckout(options);
   const plan = () => runWithProgress('deploy', { ...options, dryRun: true });
-  const first = await plan();
-  return (await preparePlanned(options, first)) ? plan() : first;
+  const firstPlan = await plan();
+  return (await prepareMachinesOfPlan(options, firstPlan)) ? plan() : firstPlan;
 }
 
-async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> {
+async function printConnectCommand({ generated }: TerminalOptions): Promise<void> {
   const { cluster } = await readDesiredState(generated);
   process.stdout.write(`To connect: ${mysqlCommand(cluster, proxyEndpointOf(cluster.hosts))}\n`);
 }
@@ -127,19 +127,21 @@ async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> 
 /** Offers to compile cluster.yaml and to trust unknown host keys, if a deploy would be refused without that. */
 async function prepareCheckout(options: TerminalOptions): Promise<void> {
   const { cluster, generated, knownHosts } = options;
-  if (await wantsCompile(cluster, generated)) compileWithBriefOutput({ cluster, out: generated });
+  if (await shouldCompile(cluster, generated)) compileWithBriefOutput({ cluster, out: generated });
+
   const desired = await nullOnDeployError(readDesiredState(generated));
   if (desired === null) return;
   const known = await readKnownHosts(knownHosts);
   if (untrustedHostNames(desired.cluster, known).length > 0) await trustHostKeys(options);
 }
 
-async function wantsCompile(cluster: string, generated: string): Promise<boolean> {
+async function shouldCompile(cluster: string, generated: string): Promise<boolean> {
   try {
     await assertGeneratedIsFresh(cluster, generated);
     return false;
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
+
     const { code } = error.problem;
     // Compile an invalid cluster.yaml without asking, because the compiler then prints each error with its line.
     if (code === 'E_INVALID_CLUSTER') return true;
@@ -149,32 +151,34 @@ async function wantsCompile(cluster: string, generated: string): Promise<boolean
   }
 }
 
-const REFUSALS: ReadonlySet<unknown> = new Set(MACHINE_CONDITIONS.map(({ refusalCode }) => refusalCode));
+const MACHINE_REFUSAL_CODES: ReadonlySet<unknown> = new Set(MACHINE_CONDITIONS.map(({ refusalCode }) => refusalCode));
 
 /** Steps that bring the first node of the cluster to a machine. */
 const FIRST_NODE_ACTIONS: ReadonlySet<string> = new Set(['found', 'join', 'add']);
 
 /** Returns the machines that may need preparation: those new to the cluster, and those that lack a requirement. */
 function machinesToPrepare({ hosts, waves, problems, waiting = [], frontends }: RunReport): string[] {
-  const lacking = [...problems, ...waiting].flatMap(({ code, host }) => (REFUSALS.has(code) && host ? [host] : []));
+  const refusedHosts = [...problems, ...waiting].flatMap(({ code, host }) =>
+    MACHINE_REFUSAL_CODES.has(code) && host ? [host] : [],
+  );
   const steps = waves.flatMap(wave => wave.steps);
-  const founds = steps.some(({ action }) => action === 'found') || (frontends.length === 0 && lacking.length > 0);
-  if (founds) return hosts.map(({ address }) => address);
-  return [
-    ...new Set([
-      ...lacking,
-      ...steps.flatMap(({ action, host }) => (FIRST_NODE_ACTIONS.has(action) && host ? [host] : [])),
-    ]),
-  ];
+
+  const isBootstrap =
+    steps.some(({ action }) => action === 'found') || (frontends.length === 0 && refusedHosts.length > 0);
+  if (isBootstrap) return hosts.map(({ address }) => address);
+
+  const newHosts = steps.flatMap(({ action, host }) => (FIRST_NODE_ACTIONS.has(action) && host ? [host] : []));
+  return [...new Set([...refusedHosts, ...newHosts])];
 }
 
 /**
  * Offers to fix missing requirements, such as Docker, on the machines that the plan needs.
  * @returns whether a machine was changed, in which case the plan may be out of date
  */
-async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
+async function prepareMachinesOfPlan(options: TerminalOptions, plan: RunReport): Promise<boolean> {
   const hosts = machinesToPrepare(plan);
   if (hosts.length === 0) return false;
+
   const input = await runInputFromCliOptions('status', { ...options, hosts: hosts.join(',') });
   const examiner = new MachineExaminer(await prepareRunWithoutSql(input, process.env));
   try {
@@ -192,14 +196,15 @@ async function preparePlanned(options: TerminalOptions, plan: RunReport): Promis
 async function offerCommit(options: TerminalOptions, subject: string): Promise<PendingCommit | null> {
   const folder = dirname(resolve(options.cluster));
   const files = [options.cluster, options.generated, options.knownHosts].map(file => resolve(file)).filter(existsSync);
-  const uncommitted = await countUncommittedFiles(folder, files).catch((error: unknown) => {
+  const uncommittedCount = await countUncommittedFiles(folder, files).catch((error: unknown) => {
     if (!(error instanceof DeployError)) throw error;
     // The run has already warned of a missing git.
     if (error.problem.code === 'E_GIT') printNotice(`warning: ${problemText(error.problem)}`);
     return 0;
   });
-  if (uncommitted === 0) return null;
-  const isNew = uncommitted === null;
+  if (uncommittedCount === 0) return null;
+
+  const isNew = uncommittedCount === null;
   const question = isNew
     ? 'This folder is not in git yet. Put it there, with a first commit?'
     : 'This change is uncommitted. Commit it?';
@@ -207,26 +212,30 @@ async function offerCommit(options: TerminalOptions, subject: string): Promise<P
     printNotice('This change stays uncommitted.');
     return null;
   }
+
   return async () => {
-    const error = commit(folder, files, subject, isNew);
+    const error = commitFiles(folder, files, subject, isNew);
     if (error !== null) printNotice(`${error}This change stays uncommitted.`);
   };
 }
 
 /** Commits the files, after `git init` if `isNew`. Returns null on success, or git's error message. */
-function commit(folder: string, files: readonly string[], subject: string, isNew: boolean): string | null {
+function commitFiles(folder: string, files: readonly string[], subject: string, isNew: boolean): string | null {
   const top = isNew ? (enclosingClusterFolder(folder)?.repositoryRoot ?? folder) : folder;
   // Let git inherit standard input, because a signing key or a commit hook may prompt the user.
   const git = (...words: string[]) =>
     spawnSync('git', words, { cwd: top, encoding: 'utf8', stdio: ['inherit', 'ignore', 'pipe'] });
-  const own = isNew
+  const starterFiles = isNew
     ? ['.github', PRETTIER_IGNORE, ...userOwnedStarterFiles('').keys()].map(path => join(top, path)).filter(existsSync)
     : [];
-  const all = [...new Set([...files, ...own])];
+  const paths = [...new Set([...files, ...starterFiles])];
+
   // Name the first branch main, because the workflows deploy that branch. Old git versions lack `--initial-branch`.
   if (isNew && git('init', '-q').status === 0) git('symbolic-ref', 'HEAD', 'refs/heads/main');
-  const added = git('add', '--', ...all);
-  const { status, stderr, error } = added.status === 0 ? git('commit', '-q', '-m', subject, '--', ...all) : added;
+  const added = git('add', '--', ...paths);
+  const { status, stderr, error } = added.status === 0 ? git('commit', '-q', '-m', subject, '--', ...paths) : added;
   if (status === 0) return null;
-  return `git: ${escapeControlCharacters((error?.message ?? stderr).trim().split('\n').slice(0, 4).join(' '))}\n`;
+
+  const firstLines = (error?.message ?? stderr).trim().split('\n').slice(0, 4);
+  return `git: ${escapeControlCharacters(firstLines.join(' '))}\n`;
 }

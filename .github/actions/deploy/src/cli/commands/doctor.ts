@@ -89,7 +89,8 @@ interface DoctorOptions extends TerminalOptions {
 
 const printLines = (lines: readonly string[]): void => void process.stdout.write(`${lines.join('\n')}\n`);
 
-const exitCode = (all: readonly MachineCheck[]): number => (all.some(({ level }) => level === 'fail') ? 2 : 0);
+const exitCodeOfChecks = (checks: readonly MachineCheck[]): number =>
+  checks.some(({ level }) => level === 'fail') ? 2 : 0;
 
 /**
  * Checks this checkout and the cluster's machines, and prints what is missing for the first deploy.
@@ -98,43 +99,49 @@ const exitCode = (all: readonly MachineCheck[]): number => (all.some(({ level })
  */
 async function doctor(options: DoctorOptions): Promise<number> {
   if (options.github === true) return printGitHubChecks(options);
-  const here = await checkLocalSetup(options);
-  const blocked = here.some(one => one.level === 'fail' && BLOCKING_CHECKS.has(one.check));
-  const seen = blocked ? null : await examineAndFix(options);
-  const there = seen === null ? [] : withClusterInCommands(machineChecks(seen));
-  const { found: github, line } = await gitHubSummary(options);
-  const all = [...here, ...there, ...github];
+
+  const localChecks = await checkLocalSetup(options);
+  const isBlocked = localChecks.some(({ level, check }) => level === 'fail' && BLOCKING_CHECKS.has(check));
+  const results = isBlocked ? null : await examineAndFix(options);
+  const remoteChecks = results === null ? [] : withClusterInCommands(machineChecks(results));
+  const github = await gitHubSummary(options);
+
+  const allChecks = [...localChecks, ...remoteChecks, ...github.checks];
   if (options.json === true) {
-    printLines([JSON.stringify(all.map(checkAsJson), null, 2)]);
-    return exitCode(all);
+    printLines([JSON.stringify(allChecks.map(checkAsJson), null, 2)]);
+    return exitCodeOfChecks(allChecks);
   }
-  const next = [...(seen === null ? [] : [...placeOfData(seen), ...fixable(seen)]), ...line];
-  if (process.stdout.isTTY && options.details !== true)
-    printLines([renderDoctorSummary([...here, ...there], next, terminalColour())]);
-  else
+
+  const machineLines = results === null ? [] : [...dataFolderLines(results), ...offerToFixLines(results)];
+  const closingLines = [...machineLines, ...github.lines];
+  if (process.stdout.isTTY && options.details !== true) {
+    printLines([renderDoctorSummary([...localChecks, ...remoteChecks], closingLines, terminalColour())]);
+  } else {
     printLines([
-      ...detailedCheckLines(here),
-      ...passedCheckLines(there),
-      ...detailedCheckLines(there),
+      ...detailedCheckLines(localChecks),
+      ...passedCheckLines(remoteChecks),
+      ...detailedCheckLines(remoteChecks),
       '',
-      checksSummary([...here, ...there]),
-      ...next,
+      checksSummary([...localChecks, ...remoteChecks]),
+      ...closingLines,
     ]);
-  return exitCode(all);
+  }
+  return exitCodeOfChecks(allChecks);
 }
 
-const placeOfData = ({ machines }: MachineCheckResults): string[] => {
-  const seen = new Map(machines.map(({ host, machine }) => [host.address, machine]));
+const dataFolderLines = ({ machines }: MachineCheckResults): string[] => {
+  const machinesByAddress = new Map(machines.map(({ host, machine }) => [host.address, machine]));
   const hosts = machines.map(({ host }) => host);
-  return describeDataFolders(hosts, address => seen.get(address)).flatMap(text => wrapText(text, 0));
+  return describeDataFolders(hosts, address => machinesByAddress.get(address)).flatMap(text => wrapText(text, 0));
 };
 
-function fixable(seen: MachineCheckResults): string[] {
-  const lacking = fixableProblems(seen);
-  if (lacking.length === 0) return [];
-  const count = new Set(lacking.map(({ result }) => result.name)).size;
-  const where = plural(hostsToPrepare(lacking).length, 'machine');
-  return [`To prepare ${where} (${plural(count, 'change')}, asks first): ${spellCommand('doctor --fix')}`];
+function offerToFixLines(results: MachineCheckResults): string[] {
+  const fixableChecks = fixableProblems(results);
+  if (fixableChecks.length === 0) return [];
+
+  const changeCount = new Set(fixableChecks.map(({ result }) => result.name)).size;
+  const machinesText = plural(hostsToPrepare(fixableChecks).length, 'machine');
+  return [`To prepare ${machinesText} (${plural(changeCount, 'change')}, asks first): ${spellCommand('doctor --fix')}`];
 }
 
 /** Examines the machines, and with `--fix` prepares them. */
@@ -143,10 +150,11 @@ async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResult
     await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env),
   );
   try {
-    const seen = await examiner.look();
-    if (options.fix !== true) return seen;
-    if (fixableProblems(seen).length === 0) process.stderr.write('There is nothing that --fix could do.\n');
-    return (await prepareMachines(examiner, seen, options)) ?? seen;
+    const results = await examiner.look();
+    if (options.fix !== true) return results;
+
+    if (fixableProblems(results).length === 0) process.stderr.write('There is nothing that --fix could do.\n');
+    return (await prepareMachines(examiner, results, options)) ?? results;
   } finally {
     await examiner.close();
   }
@@ -154,16 +162,16 @@ async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResult
 
 function machineChecks({ machines, errorsByAddress }: MachineCheckResults): DoctorCheck[] {
   // `checkLocalSetup` already reports unknown host keys, once for all machines.
-  const silent = [...errorsByAddress].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
+  const unreached = [...errorsByAddress].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
   return [
-    ...silent.map(([host, { problem }]): DoctorCheck => {
+    ...unreached.map(([host, { problem }]): DoctorCheck => {
       const { message: seen, hint } = problem;
       return { host, check: 'reached over SSH', level: 'fail', seen, fix: lineFix(hint) };
     }),
     ...machines.flatMap(({ host, conditionResults }) =>
-      conditionResults.map(one => ({
-        ...toMachineCheck(host.address, one),
-        ...(one.changes && { changes: one.changes }),
+      conditionResults.map(result => ({
+        ...toMachineCheck(host.address, result),
+        ...(result.changes && { changes: result.changes }),
       })),
     ),
   ];
@@ -173,21 +181,23 @@ function machineChecks({ machines, errorsByAddress }: MachineCheckResults): Doct
 async function printGitHubChecks(options: DoctorOptions): Promise<number> {
   const cluster = await readDeclaredCluster(options.cluster, options.generated);
   if (options.fix === true && cluster !== null) fixWorkflows(options, cluster);
+
   const checkout = withWorkflows(options, cluster);
   const settings = await gitHubChecks(options, checkout);
   const isUnread = settings.every(({ level }) => level === 'unknown');
   const inCheckout = isUnread
     ? [...checkPassedSecrets(checkout), ...checkOperatorsInCheckout(repositoryRootOf(options.cluster))]
     : [];
-  const found = [...settings, ...inCheckout, ...checkWorkflows(options)];
+  const checks = [...settings, ...inCheckout, ...checkWorkflows(options)];
+
   const secrets = gitHubSecretsOf(checkout.cluster, checkout.workflows);
   const steps = isUnread ? ['', ...gitHubSetupSteps(environmentOf(options), secrets)] : [];
   printLines(
     options.json === true
-      ? [JSON.stringify(found.map(checkAsJson), null, 2)]
-      : [...detailedCheckLines(found), ...steps],
+      ? [JSON.stringify(checks.map(checkAsJson), null, 2)]
+      : [...detailedCheckLines(checks), ...steps],
   );
-  return exitCode(found);
+  return exitCodeOfChecks(checks);
 }
 
 function fixWorkflows(options: DoctorOptions, cluster: ClusterJson): void {
@@ -202,19 +212,30 @@ const withWorkflows = (options: DoctorOptions, cluster: ClusterJson | null): Clu
 });
 
 const gitHubChecks = async (options: DoctorOptions, checkout: ClusterWithWorkflows): Promise<MachineCheck[]> =>
-  checkGitHubSettings({ ...(await origin(options)), ...checkout, environment: environmentOf(options) }, process.env);
+  checkGitHubSettings(
+    { ...(await readOrigin(options)), ...checkout, environment: environmentOf(options) },
+    process.env,
+  );
 
 /** Checks the GitHub settings, and sums them up in at most one line, because not every user deploys from GitHub. */
-async function gitHubSummary(options: DoctorOptions) {
+async function gitHubSummary(options: DoctorOptions): Promise<{ checks: MachineCheck[]; lines: string[] }> {
   const cluster = await readDeclaredCluster(options.cluster, options.generated);
-  const found = await gitHubChecks(options, withWorkflows(options, cluster));
-  const missing = found.filter(({ level }) => level === 'fail').length;
-  const isThere = (await origin(options)).repository !== null;
-  const more = spellCommand('doctor --github');
-  if (missing > 0)
-    return { found, line: [`${plural(missing, 'setting is', 'settings are')} missing on GitHub: ${more}`] };
-  const isUnknown = found.some(({ level }) => level === 'unknown');
-  return { found, line: isThere && isUnknown ? [`For the settings that the workflows need: ${more}`] : [] };
+  const checks = await gitHubChecks(options, withWorkflows(options, cluster));
+  const hasOrigin = (await readOrigin(options)).repository !== null;
+  const detailsCommand = spellCommand('doctor --github');
+
+  const missingCount = checks.filter(({ level }) => level === 'fail').length;
+  if (missingCount > 0)
+    return {
+      checks,
+      lines: [`${plural(missingCount, 'setting is', 'settings are')} missing on GitHub: ${detailsCommand}`],
+    };
+
+  const isUnknown = checks.some(({ level }) => level === 'unknown');
+  return {
+    checks,
+    lines: hasOrigin && isUnknown ? [`For the settings that the workflows need: ${detailsCommand}`] : [],
+  };
 }
 
 /** Returns the name of the GitHub environment that the workflows use for this cluster. */
@@ -223,32 +244,27 @@ function environmentOf({ cluster }: TerminalOptions): string {
   return environmentOfCluster(folder ?? '');
 }
 
-async function origin({ cluster }: TerminalOptions) {
+async function readOrigin({ cluster }: TerminalOptions) {
   const words = ['-C', dirname(resolve(cluster)), 'remote', 'get-url', 'origin'];
   const url = (await nullOnDeployError(runProgram('git', words)))?.stdout ?? '';
-  return { repository: gitUrlRepository(url), host: await withoutAlias(url) };
+  return { repository: gitUrlRepository(url), host: await realHostOfGitUrl(url) };
 }
 
 /** Returns the host of a git URL. Resolves an alias from ~/.ssh/config, such as `github.com-work`. */
-async function withoutAlias(url: string): Promise<string | null> {
+async function realHostOfGitUrl(url: string): Promise<string | null> {
   const host = gitUrlHost(url);
   if (host === null || /^https?:/i.test(url)) return host;
-  const real = gitUrlHost(`ssh://${(await readSshSettings({ host })).hostName}/`);
-  return real === 'github.com' || !host.includes('.') ? real : host;
+
+  const realHost = gitUrlHost(`ssh://${(await readSshSettings({ host })).hostName}/`);
+  return realHost === 'github.com' || !host.includes('.') ? realHost : host;
 }
 
 function checkWorkflows({ cluster }: TerminalOptions): MachineCheck[] {
   const names = outdatedWorkflows(repositoryRootOf(cluster));
-  return names.length === 0
-    ? []
-    : [
-        localCheck(
-          'workflows',
-          'warn',
-          `are older than the program: ${names.join(', ')}`,
-          lineFix(spellCommand('update')),
-        ),
-      ];
+  if (names.length === 0) return [];
+
+  const finding = `are older than the program: ${names.join(', ')}`;
+  return [localCheck('workflows', 'warn', finding, lineFix(spellCommand('update')))];
 }
 
 const localCheck = (check: string, level: CheckLevel, seen: string, fix: CheckFix): MachineCheck => ({
@@ -259,90 +275,96 @@ const localCheck = (check: string, level: CheckLevel, seen: string, fix: CheckFi
   fix: level === 'ok' ? NO_FIX : fix,
 });
 
-const COMPILES = 'cluster.yaml compiles to generated/';
-const KEY = 'private key';
+const COMPILE_CHECK = 'cluster.yaml compiles to generated/';
+const KEY_CHECK = 'private key';
 /** If one of these checks fails, no machine can be reached. */
-const BLOCKING_CHECKS: ReadonlySet<string> = new Set([COMPILES, KEY]);
+const BLOCKING_CHECKS: ReadonlySet<string> = new Set([COMPILE_CHECK, KEY_CHECK]);
 
 /** Runs the checks that need no machine. */
 export async function checkLocalSetup(options: TerminalOptions): Promise<MachineCheck[]> {
-  const found: MachineCheck[] = [];
-  const trial = async (check: string, work: () => Promise<string>): Promise<void> => {
-    try {
-      found.push(localCheck(check, 'ok', await work(), NO_FIX));
-    } catch (error) {
-      if (!(error instanceof DeployError)) throw error;
-      found.push(localCheck(check, 'fail', error.problem.message, lineFix(error.problem.hint)));
-    }
-  };
-  await trial(COMPILES, async () => {
+  const compileCheck = await checkByTrying(COMPILE_CHECK, async () => {
     await assertGeneratedIsFresh(options.cluster, options.generated);
     return 'fresh';
   });
-  if (found[0]?.level !== 'ok') return found;
+  if (compileCheck.level !== 'ok') return [compileCheck];
+
   const { cluster } = await readDesiredState(options.generated);
-  await trial(KEY, async () => {
-    const usual = await loadUserSshKeys(options.identity, cluster.cluster);
-    const [first] = cluster.hosts;
-    const keys = describeKeys((first && (await usual.sshConfig?.keysFor(first.ssh))) ?? usual);
-    return `${keys} can be used`;
-  });
-  if (cluster.password_env !== null) {
-    const variable = variableInUse(cluster.password_env, cluster, process.env);
-    const there = secretWithoutTrailingNewline(process.env[variable]) !== '';
-    found.push(
-      localCheck(
-        `password of ${cluster.user ?? ROOT_USER}`,
-        there ? 'ok' : 'fail',
-        `${variable} is ${there ? '' : 'not '}set`,
-        { todo: 'A workflow reads the secret STARROCKS_PASSWORD.', command: `export ${variable}=…` },
-      ),
-    );
-  } else
-    found.push(
-      localCheck(
-        'password of root',
-        'warn',
-        'none: anyone who reaches an FE can log in',
-        lineFix(SET_ROOT_PASSWORD_HINT),
-      ),
-    );
-  const pins = await readKnownHosts(options.knownHosts);
-  const missing = untrustedHostNames(cluster, pins);
-  found.push(
-    localCheck(
-      'host keys',
-      missing.length === 0 ? 'ok' : 'fail',
-      missing.length === 0 ? 'every machine has one' : `unknown for ${missing.join(', ')}, checked after that`,
-      lineFix(spellCommand('trust')),
-    ),
-  );
-  if (cluster.images_over_ssh) found.push(await checkLocalDocker());
-  const advice = newerPatchOrEndOfLifeNotice(cluster.version);
-  found.push(
-    localCheck(
-      'StarRocks release',
-      advice.length === 0 ? 'ok' : 'warn',
-      advice.join(' ') || cluster.version,
-      lineFix('Write it as `starrocks.version`, and deploy.'),
-    ),
-  );
-  found.push(
+  return [
+    compileCheck,
+    await checkPrivateKey(cluster, options),
+    checkPassword(cluster),
+    await checkHostKeys(cluster, options),
+    ...(cluster.images_over_ssh ? [await checkLocalDocker()] : []),
+    checkRelease(cluster),
     await checkCommitted(options),
     ...checkWorkflows(options),
     ...checkOperatorsInCheckout(repositoryRootOf(options.cluster)),
+  ];
+}
+
+/** Returns a check that passes with the text that `work` returns, or fails with the DeployError that it throws. */
+async function checkByTrying(check: string, work: () => Promise<string>): Promise<MachineCheck> {
+  try {
+    return localCheck(check, 'ok', await work(), NO_FIX);
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    return localCheck(check, 'fail', error.problem.message, lineFix(error.problem.hint));
+  }
+}
+
+function checkPrivateKey(cluster: ClusterJson, { identity }: TerminalOptions): Promise<MachineCheck> {
+  return checkByTrying(KEY_CHECK, async () => {
+    const usualKeys = await loadUserSshKeys(identity, cluster.cluster);
+    const [firstHost] = cluster.hosts;
+    const configuredKeys = firstHost && (await usualKeys.sshConfig?.keysFor(firstHost.ssh));
+    return `${describeKeys(configuredKeys ?? usualKeys)} can be used`;
+  });
+}
+
+function checkPassword(cluster: ClusterJson): MachineCheck {
+  if (cluster.password_env === null) {
+    const finding = 'none: anyone who reaches an FE can log in';
+    return localCheck('password of root', 'warn', finding, lineFix(SET_ROOT_PASSWORD_HINT));
+  }
+
+  const variable = variableInUse(cluster.password_env, cluster, process.env);
+  const isSet = secretWithoutTrailingNewline(process.env[variable]) !== '';
+  return localCheck(
+    `password of ${cluster.user ?? ROOT_USER}`,
+    isSet ? 'ok' : 'fail',
+    `${variable} is ${isSet ? '' : 'not '}set`,
+    { todo: 'A workflow reads the secret STARROCKS_PASSWORD.', command: `export ${variable}=…` },
   );
-  return found;
+}
+
+async function checkHostKeys(cluster: ClusterJson, { knownHosts }: TerminalOptions): Promise<MachineCheck> {
+  const missing = untrustedHostNames(cluster, await readKnownHosts(knownHosts));
+  return localCheck(
+    'host keys',
+    missing.length === 0 ? 'ok' : 'fail',
+    missing.length === 0 ? 'every machine has one' : `unknown for ${missing.join(', ')}, checked after that`,
+    lineFix(spellCommand('trust')),
+  );
+}
+
+function checkRelease({ version }: ClusterJson): MachineCheck {
+  const advice = newerPatchOrEndOfLifeNotice(version);
+  return localCheck(
+    'StarRocks release',
+    advice.length === 0 ? 'ok' : 'warn',
+    advice.join(' ') || version,
+    lineFix('Write it as `starrocks.version`, and deploy.'),
+  );
 }
 
 /** Only warns, because a deploy needs no Docker here while the machines have their images. */
 async function checkLocalDocker(): Promise<MachineCheck> {
   const answer = await nullOnDeployError(runProgram('docker', ['version', '--format', '{{.Server.Version}}']));
-  const answers = answer?.exitCode === 0;
+  const isRunning = answer?.exitCode === 0;
   return localCheck(
     'Docker',
-    answers ? 'ok' : 'warn',
-    answers ? 'can send the images' : 'does not answer on this computer, so `images.over_ssh` cannot send an image',
+    isRunning ? 'ok' : 'warn',
+    isRunning ? 'can send the images' : 'does not answer on this computer, so `images.over_ssh` cannot send an image',
     lineFix('Install or start Docker here, and let your user reach it.'),
   );
 }
@@ -350,22 +372,25 @@ async function checkLocalDocker(): Promise<MachineCheck> {
 /** Checks for uncommitted files, which a deploy of main would not see. */
 async function checkCommitted({ cluster, generated, knownHosts }: TerminalOptions): Promise<MachineCheck> {
   const files = [cluster, generated, knownHosts].map(file => resolve(file));
-  const open = await countUncommittedFiles(dirname(resolve(cluster)), files).catch((error: unknown) => {
+  const uncommitted = await countUncommittedFiles(dirname(resolve(cluster)), files).catch((error: unknown) => {
     if (error instanceof DeployError) return error;
     throw error;
   });
-  if (open instanceof DeployError) return localCheck('git', 'warn', open.problem.message, lineFix(open.problem.hint));
-  if (open === null)
+
+  if (uncommitted instanceof DeployError)
+    return localCheck('git', 'warn', uncommitted.problem.message, lineFix(uncommitted.problem.hint));
+  if (uncommitted === null)
     return localCheck(
       'git',
       'warn',
       'this is not a git repository',
       lineFix('git init -b main && git add . && git commit'),
     );
+
   return localCheck(
     'all is committed',
-    open === 0 ? 'ok' : 'warn',
-    open === 0 ? 'yes' : `${open} files are not`,
+    uncommitted === 0 ? 'ok' : 'warn',
+    uncommitted === 0 ? 'yes' : `${uncommitted} files are not`,
     lineFix(`${localCommand('git', 'add', ...[cluster, generated, knownHosts].map(localPath))} && git commit`),
   );
 }

@@ -62,49 +62,42 @@ type Outcome = number | null | Problem;
  */
 async function exec(words: readonly string[], options: ExecOptions): Promise<number> {
   const command = words.length === 1 ? (words[0] ?? '') : words.map(shellQuote).join(' ');
-  const { machines: all, desired } = await findTargetMachines(options);
-  const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));
-  if (machines.length === 0) throw nowhere(options.service);
+  const { service } = options;
+  const { machines: chosenMachines, desired } = await findTargetMachines(options);
+  const machines = chosenMachines.filter(machine => service === undefined || mayHaveService(machine, service));
+  if (machines.length === 0) throw noMachineError(service);
+
   const record = desired && (await createExecRecorder(command, desired, options));
   const unrecorded: string[] = [];
   const cancel = new AbortController();
   const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
   const runningCommands = new Set<StoppableCommand>();
+
   const stop = () => {
     // A second Ctrl-C ends this program.
     process.stderr.write('Stopping the command. Press Ctrl-C again to leave it alone.\n');
     cancel.abort();
-    for (const one of runningCommands)
-      one.stop().catch(({ problem }: DeployError) => printNotice(problemText(problem)));
+    for (const running of runningCommands)
+      running.stop().catch(({ problem }: DeployError) => printNotice(problemText(problem)));
   };
   process.once('SIGINT', stop);
   process.stdin.once('error', ({ code }: NodeJS.ErrnoException) => {
     // `nohup` gives a program an input that is not open for reading, and means none.
     if (code !== 'EBADF') printNotice(`warning: The input cannot be read to its end: ${code}.`);
   });
-  const columns = Math.max(...machines.map(({ sshTarget }) => sshTarget.address.length));
+
+  const remoteCommand =
+    service === undefined ? command : `docker exec -i ${shellQuote(service)} sh -c ${shellQuote(command)}`;
+  const task = { connections, runningCommands, command: remoteCommand, record, unrecorded, signal: cancel.signal };
+  const prefixWidth = Math.max(...machines.map(({ sshTarget }) => sshTarget.address.length));
   try {
     const outcomes = await Promise.all(
       machines.map(async (machine): Promise<[string, Outcome]> => {
-        const text =
-          options.service === undefined
-            ? command
-            : `docker exec -i ${shellQuote(options.service)} sh -c ${shellQuote(command)}`;
-        const name = machine.sshTarget.address.padEnd(columns);
-        return [
-          machine.sshTarget.address,
-          await outcomeOn(machine, {
-            connections,
-            runningCommands,
-            linePrefix: name,
-            command: text,
-            record,
-            unrecorded,
-            signal: cancel.signal,
-          }),
-        ];
+        const { address } = machine.sshTarget;
+        return [address, await runOnMachine(machine, { ...task, linePrefix: address.padEnd(prefixWidth) })];
       }),
     );
+
     for (const text of unwrittenRecordWarnings(unrecorded)) printNotice(`warning: ${text}`);
     process.stderr.write(summariseOutcomes(new Map(outcomes)));
     return outcomes.every(([, outcome]) => outcome === 0) ? 0 : 1;
@@ -124,11 +117,12 @@ function copyOfStandardInput(): Readable {
   const copy = new PassThrough();
   const { stdin } = process;
   if (stdin.isTTY) return copy.end();
+
   stdin.setMaxListeners(0).once('error', () => copy.end());
   return stdin.pipe(copy);
 }
 
-const carries = ({ host }: TargetMachine, service: string): boolean =>
+const mayHaveService = ({ host }: TargetMachine, service: string): boolean =>
   host === null || allServicesOf(host).some(({ name }) => name === service);
 
 interface ExecTask {
@@ -143,40 +137,42 @@ interface ExecTask {
   readonly signal: AbortSignal;
 }
 
-async function outcomeOn(
+async function runOnMachine(
   { sshTarget, host }: TargetMachine,
   { connections, runningCommands, linePrefix, command, record, unrecorded, signal }: ExecTask,
 ): Promise<Outcome> {
   const input = copyOfStandardInput();
-  const out = new LineSplitter(line =>
-    writeWithBackpressure(process.stdout, `${linePrefix}  ${escapeOutputLine(line)}\n`),
-  );
-  const err = new LineSplitter(line =>
-    writeWithBackpressure(process.stderr, `${linePrefix}  ${escapeOutputLine(line)}\n`),
-  );
+  const prefixedLinesTo = (stream: NodeJS.WriteStream) =>
+    new LineSplitter(line => writeWithBackpressure(stream, `${linePrefix}  ${escapeOutputLine(line)}\n`));
+  const stdout = prefixedLinesTo(process.stdout);
+  const stderr = prefixedLinesTo(process.stderr);
+
   try {
     const connection = await connections.connect(sshTarget);
-    const keep = async (outcome: Parameters<ExecRecorder>[2]) => (host && record?.(connection, host, outcome)) ?? [];
+    const writeRecord = async (outcome: Parameters<ExecRecorder>[2]) =>
+      (host && record?.(connection, host, outcome)) ?? [];
     // The record comes first, because a command such as `reboot` ends the connection.
-    const unwritten = await keep('started');
+    const unwritten = await writeRecord('started');
     unrecorded.push(...unwritten);
     if (signal.aborted) return null;
-    const begun = await runStreamedCommand(
+
+    const running = await runStreamedCommand(
       connection,
       { command, sudo: sshTarget.sudo, lifetime: 'free' },
-      { stdout: out, stderr: err },
+      { stdout, stderr },
     );
-    runningCommands.add(begun);
-    input.pipe(begun.input);
-    const exitCode = await begun.exitCode.finally(() => runningCommands.delete(begun));
-    if (unwritten.length === 0) await keep(exitCode === 0 ? 'done' : 'failed');
+
+    runningCommands.add(running);
+    input.pipe(running.input);
+    const exitCode = await running.exitCode.finally(() => runningCommands.delete(running));
+    if (unwritten.length === 0) await writeRecord(exitCode === 0 ? 'done' : 'failed');
     return exitCode;
   } catch (error) {
     if (error instanceof DeployError) return error.problem;
     throw error;
   } finally {
     input.destroy();
-    await Promise.all([out, err].map(lines => new Promise<void>(done => lines.end(done))));
+    await Promise.all([stdout, stderr].map(lines => new Promise<void>(done => lines.end(done))));
   }
 }
 
@@ -185,13 +181,17 @@ export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): strin
   const failed = [...outcomes].filter(([, outcome]) => outcome !== 0);
   if (failed.length === 0)
     return `The command succeeded on ${outcomes.size === 1 ? 'the machine' : `all ${outcomes.size} machines`}.\n`;
-  const ends = new Map<number | null, string[]>();
-  for (const [address, outcome] of failed)
-    if (typeof outcome !== 'object' || outcome === null) ends.set(outcome, [...(ends.get(outcome) ?? []), address]);
-  const problems = failed.flatMap(([, outcome]) => (typeof outcome === 'object' && outcome !== null ? [outcome] : []));
+
+  const problems: Problem[] = [];
+  const hostsByExitCode = new Map<number | null, string[]>();
+  for (const [address, outcome] of failed) {
+    if (typeof outcome === 'object' && outcome !== null) problems.push(outcome);
+    else hostsByExitCode.set(outcome, [...(hostsByExitCode.get(outcome) ?? []), address]);
+  }
+
   return [
     `The command failed on ${failed.length} of ${plural(outcomes.size, 'machine')}:`,
-    ...[...ends].map(
+    ...[...hostsByExitCode].map(
       ([code, hosts]) => `${addressRangeText(hosts)}: ${code === null ? 'killed by a signal' : `exit code ${code}`}`,
     ),
     ...mergeNotes(problems.map(problemNote)).map(note => renderNoteForLog(note, 'never')),
@@ -199,7 +199,7 @@ export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): strin
   ].join('\n');
 }
 
-const nowhere = (service: string | undefined): DeployError =>
+const noMachineError = (service: string | undefined): DeployError =>
   new DeployError({
     code: 'E_NO_MACHINE',
     message: service === undefined ? 'No machine is left.' : `None of these machines has a service named ${service}.`,

@@ -44,7 +44,8 @@ interface HistoryOptions extends TerminalOptions {
 /** Prints the runs that have changed the cluster, and other events, newest first. */
 async function history(options: HistoryOptions): Promise<number> {
   const sinceMs = startOfAge(options.since, Date.now());
-  const { text, problems } = await (options.json === true ? asJson : asText)(options, sinceMs);
+  const { text, problems } = await (options.json === true ? historyAsJson : historyAsText)(options, sinceMs);
+
   for (const problem of problems) printNotice(problemText(problem));
   process.stdout.write(text);
   return problems.length > 0 ? 1 : 0;
@@ -55,7 +56,7 @@ interface HistoryOutput {
   readonly problems: readonly Problem[];
 }
 
-async function asJson(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
+async function historyAsJson(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
   const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
   const { runs, errorsByAddress } = await readRunHistory(run);
   return {
@@ -64,11 +65,12 @@ async function asJson(options: HistoryOptions, sinceMs: number): Promise<History
   };
 }
 
-async function asText(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
+async function historyAsText(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
   const run = await prepareRunWithOptionalPassword(await runInputFromCliOptions('status', options));
-  const { problems, ...all } = await readClusterHistory(run);
-  if (all.runs.length + all.events.length > 0)
-    return { text: renderHistory(historySince(all, sinceMs), layoutOf(options), Date.now()), problems };
+  const { problems, ...history } = await readClusterHistory(run);
+  if (history.runs.length + history.events.length > 0)
+    return { text: renderHistory(historySince(history, sinceMs), layoutOf(options), Date.now()), problems };
+
   const text =
     problems.length === 0
       ? 'No run has changed anything yet.'

@@ -88,18 +88,21 @@ function whyOptionHasNoEffect(name: string, { from, ssh }: ImportFromOptions): s
  */
 async function importFrom(files: readonly string[], options: ImportFromOptions): Promise<number> {
   const { from = '', clusterName, sshUser: user, sshPort: port } = options;
-  if (files.length > 0) throw refused('Name env files, or a running cluster with --from, and not both.');
+  if (files.length > 0) throw importError('Name env files, or a running cluster with --from, and not both.');
+
   try {
     refuseToOverwriteClusterFile(options);
   } catch (error) {
-    throw error instanceof CompilerUserError ? refused(error.message) : error;
+    throw error instanceof CompilerUserError ? importError(error.message) : error;
   }
+
   const { cluster, machines } = await inspectCluster(from, options, addresses =>
     confirmUnknownHostKeys(addresses, options),
   );
-  const written = importRunningCluster(cluster, machines, { user, port }, clusterName);
-  writeImportedFile(written, options);
-  const { clusterYaml } = written;
+  const imported = importRunningCluster(cluster, machines, { user, port }, clusterName);
+  writeImportedFile(imported, options);
+
+  const { clusterYaml } = imported;
   // Compile the imported file and print the warnings now: a running cluster may have settings that the compiler flags.
   const { diagnostics } = compile({ file: options.out, text: clusterYaml, previous: null });
   if (diagnostics.length > 0)
@@ -111,19 +114,21 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
 async function confirmUnknownHostKeys(addresses: readonly string[], options: ImportFromOptions): Promise<KnownHosts> {
   const { knownHosts: file, sshPort: port } = options;
   const known = await readProjectAndUserKnownHosts(file);
-  const unknown = addresses.filter(host => knownKeysOf(known, host, port).keys.length === 0);
-  if (unknown.length === 0 || options.yes === true || !canPromptUser()) return known;
-  const places = unknown.map(host => ({ host, port }));
+  const unknownHosts = addresses.filter(host => knownKeysOf(known, host, port).keys.length === 0);
+  if (unknownHosts.length === 0 || options.yes === true || !canPromptUser()) return known;
+
+  const places = unknownHosts.map(host => ({ host, port }));
   const { keys, confirmation } = await scanAndConfirmHostKeys(
     places,
     place => fetchHostKeyAsUser({ ...place, user: options.sshUser }, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
   if (confirmation !== 'yes' || keys.length === 0) return known;
+
   await mkdir(dirname(file), { recursive: true });
   await addHostKeys(file, keys);
   return readProjectAndUserKnownHosts(file);
 }
 
-const refused = (message: string): DeployError =>
+const importError = (message: string): DeployError =>
   new DeployError({ code: 'E_IMPORT', message, hint: 'Nothing was asked and nothing was written.' });

@@ -92,8 +92,9 @@ async function init(folder: string, options: InitOptions): Promise<number> {
     warnOfUnusedOptions(options);
     return writeRepository(folder, release, null, options);
   }
+
   const answers = await askForNewCluster(options, folder);
-  return keepingAnswers(answers, () => writeRepository(folder, release, answers, options));
+  return showingAnswersOnFailure(answers, () => writeRepository(folder, release, answers, options));
 }
 
 function warnOfUnusedOptions(options: NewClusterOptions): void {
@@ -105,105 +106,141 @@ function warnOfUnusedOptions(options: NewClusterOptions): void {
 }
 
 /** Runs `write`. If that fails or the person declines it, shows the answers, so that nobody has to type them again. */
-async function keepingAnswers({ cluster }: NewClusterAnswers, write: () => Promise<number>): Promise<number> {
-  let code = 1;
+async function showingAnswersOnFailure({ cluster }: NewClusterAnswers, write: () => Promise<number>): Promise<number> {
+  let exitCode = 1;
   try {
-    code = await write();
-    return code;
+    exitCode = await write();
+
+    return exitCode;
   } finally {
-    if (code !== 0 && canPromptUser())
+    if (exitCode !== 0 && canPromptUser())
       process.stderr.write(`To give the same answers again, add:\n  ${optionsForAnswers(cluster)}\n`);
   }
 }
 
-/** @param described null if the folder has its own cluster.yaml */
+/** @param answers null if the folder has its own cluster.yaml */
 async function writeRepository(
   folder: string,
-  { action, workflows }: ProgramRelease,
-  described: NewClusterAnswers | null,
+  release: ProgramRelease,
+  answers: NewClusterAnswers | null,
   options: InitOptions,
 ): Promise<number> {
-  const own = readBytesIfExists(join(folder, CLUSTER));
+  const existingYaml = readBytesIfExists(join(folder, CLUSTER));
+  const hasOwnYaml = existingYaml !== null;
   const isEmpty = !existsSync(folder) || readdirSync(folder).every(isFileBrowserFile);
-  const text =
-    described === null
-      ? decodeText(own ?? Buffer.of())
-      : newClusterYaml(await offerPassword(described.cluster, options));
-  const origin = await detectInstallSource();
-  const files: TextsByPath = new Map([
-    ...userOwnedStarterFiles(nameOf(text)),
+  const clusterYaml =
+    answers === null
+      ? decodeText(existingYaml ?? Buffer.of())
+      : newClusterYaml(await offerPassword(answers.cluster, options));
+  const installSource = await detectInstallSource();
+
+  const files = repositoryFiles(compiledClusterName(clusterYaml), release, installSource);
+  const ignoreFiles = prettierIgnoreUpdates(folder);
+  const newFiles = [
+    ...(hasOwnYaml ? [] : [[CLUSTER, clusterYaml] as const]),
+    ...missingFiles(folder, files),
+    ...ignoreFiles,
+  ];
+  const shownFolder = escapeControlCharacters(resolve(folder));
+  if (newFiles.length === 0) {
+    printText(`${shownFolder} has all files already.`);
+    return 0;
+  }
+
+  warnIfBelowGitTop(folder);
+  announceEditedIgnoreFiles(folder, ignoreFiles);
+  if (hasOwnYaml) printLine(`${CLUSTER} already exists and stays as it is.`);
+  if (options.dryRun === true) {
+    printLine(`New files in ${shownFolder}:`);
+    for (const [path, text] of newFiles) printLine(`  ${sizeText(Buffer.byteLength(text)).padStart(8)}  ${path}`);
+    return 0;
+  }
+
+  if (!hasOwnYaml) printLine(`\n${clusterYaml.slice(clusterYaml.indexOf('\ncluster:') + 1)}`);
+  const bytes = newFiles.reduce((sum, [, text]) => sum + Buffer.byteLength(text), 0);
+  const contents = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${sizeText(bytes)})`;
+  printText(`${shownFolder} gets ${plural(newFiles.length, 'file')}: ${contents}.`);
+  if (!(await confirmFileWrites(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
+
+  for (const [path, text] of newFiles) writeFileAtomically(join(folder, path), text);
+  const hostKeys = answers?.hostKeys ?? [];
+  if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS_FILE), hostKeys);
+
+  printLine(nextSteps(folder));
+  if (hasOwnYaml) printLine(ADOPT_INSTEAD);
+  if (installSource === null && readBytesIfExists(join(folder, UPDATE_SOURCE_FILE_PATH)) === null)
+    printText(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
+  return 0;
+}
+
+/** Returns the files of a new repository, except cluster.yaml and the ignore files of prettier. */
+function repositoryFiles(
+  clusterName: string,
+  { action, workflows }: ProgramRelease,
+  installSource: string | null,
+): TextsByPath {
+  return new Map([
+    ...userOwnedStarterFiles(clusterName),
     // Add editor settings only inside VS Code or one of its forks, which set TERM_PROGRAM in their terminals.
     ...(process.env['TERM_PROGRAM'] === 'vscode' ? vsCodeFiles() : []),
     ...Object.entries(workflows),
     ...Object.entries(action),
     [PROGRAM_PATH, readFileSync(runningProgramPath(), 'utf8')],
-    ...(origin === null ? [] : [[UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin)] as const]),
+    ...(installSource === null ? [] : [[UPDATE_SOURCE_FILE_PATH, updateSourceFileText(installSource)] as const]),
   ]);
-  const ignoreFiles = prettierIgnoreUpdates(folder);
-  const missing = [...(own === null ? [[CLUSTER, text] as const] : []), ...missingFiles(folder, files), ...ignoreFiles];
-  if (missing.length === 0) {
-    printText(`${escapeControlCharacters(resolve(folder))} has all files already.`);
-    return 0;
-  }
-  warnBelowTop(folder);
-  for (const path of ignoreFiles.keys())
-    if (path.startsWith('../') || existsSync(join(folder, path)))
+}
+
+function announceEditedIgnoreFiles(folder: string, ignoreFiles: TextsByPath): void {
+  for (const path of ignoreFiles.keys()) {
+    const belongsToUser = path.startsWith('../') || existsSync(join(folder, path));
+    if (belongsToUser)
       printText(
         `${escapeControlCharacters(join(folder, path))} gets lines that keep prettier away from the new files.`,
       );
-  if (own !== null) printLine(`${CLUSTER} already exists and stays as it is.`);
-  const bytes = missing.reduce((sum, [, wanted]) => sum + Buffer.byteLength(wanted), 0);
-  if (options.dryRun === true) {
-    printLine(`New files in ${escapeControlCharacters(resolve(folder))}:`);
-    for (const [path, wanted] of missing) printLine(`  ${size(Buffer.byteLength(wanted)).padStart(8)}  ${path}`);
-    return 0;
   }
-  if (own === null) printLine(`\n${text.slice(text.indexOf('\ncluster:') + 1)}`);
-  const what = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${size(bytes)})`;
-  printText(`${escapeControlCharacters(resolve(folder))} gets ${plural(missing.length, 'file')}: ${what}.`);
-  if (!(await confirmFileWrites(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
-  for (const [path, wanted] of missing) writeFileAtomically(join(folder, path), wanted);
-  const { hostKeys = [] } = described ?? {};
-  if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS_FILE), hostKeys);
-  printLine(nextSteps(folder));
-  if (own !== null) printLine(ADOPT_INSTEAD);
-  if (origin === null && readBytesIfExists(join(folder, UPDATE_SOURCE_FILE_PATH)) === null)
-    printText(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
-  return 0;
 }
 
 /** Only a person gets the offer: the deploy of a script would fail without the variable that holds the password. */
 async function offerPassword(cluster: NewClusterSettings, { yes, dryRun }: InitOptions): Promise<NewClusterSettings> {
   if (yes === true || dryRun === true || !canPromptUser()) return cluster;
+
   printNotice('Without a password, anyone who reaches an FE can log in as root.');
-  return (await askYesNo('Choose a password for root at the first deploy?', 'yes'))
-    ? { ...cluster, password: true }
-    : cluster;
+  const wantsPassword = await askYesNo('Choose a password for root at the first deploy?', 'yes');
+  return wantsPassword ? { ...cluster, password: true } : cluster;
 }
 
-const size = (bytes: number): string =>
-  bytes < 1000 ? `${bytes} B` : bytes < 1e6 ? `${Math.round(bytes / 1000)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
+function sizeText(bytes: number): string {
+  if (bytes < 1000) return `${bytes} B`;
+  if (bytes < 1e6) return `${Math.round(bytes / 1000)} kB`;
+  return `${(bytes / 1e6).toFixed(1)} MB`;
+}
 
 /** Returns the files that `folder` lacks. @throws DeployError E_IN_THE_WAY if one exists with different content */
 function missingFiles(folder: string, files: TextsByPath): (readonly [string, string])[] {
-  const found = [...files].map(([path, text]) => ({ path, text, there: readBytesIfExists(join(folder, path)) }));
-  const inTheWay = found.filter(({ text, there }) => there !== null && there.toString() !== text);
+  const comparisons = [...files].map(([path, text]) => ({
+    path,
+    text,
+    existing: readBytesIfExists(join(folder, path)),
+  }));
+  const inTheWay = comparisons.filter(({ text, existing }) => existing !== null && existing.toString() !== text);
   if (inTheWay.length > 0)
     throw new DeployError({
       code: 'E_IN_THE_WAY',
       message: `${inTheWay.map(({ path }) => escapeControlCharacters(join(folder, path))).join(', ')} would be overwritten. Nothing was written.`,
       hint: `Give \`init\` an empty folder. To get a newer version of this program, run ${quoteCommand('update')}.`,
     });
-  return found.filter(({ there }) => there === null).map(({ path, text }) => [path, text]);
+
+  return comparisons.filter(({ existing }) => existing === null).map(({ path, text }) => [path, text]);
 }
 
 /**
  * Compiles a cluster.yaml and returns the cluster's name.
  * @throws DeployError E_CLUSTER_FILE after printing its errors
  */
-function nameOf(text: string): string {
+function compiledClusterName(text: string): string {
   const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previous: null });
   if (clusterJson !== null) return clusterJson.cluster;
+
   writeMessage(process.stderr, renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
@@ -212,7 +249,7 @@ function nameOf(text: string): string {
   });
 }
 
-function warnBelowTop(folder: string): void {
+function warnIfBelowGitTop(folder: string): void {
   if (gitTopAbove(folder) !== null)
     printNotice(
       'warning: this folder is inside a git repository. GitHub finds workflows only in the top folder of a repository.',
@@ -244,41 +281,45 @@ interface InitOptions extends NewClusterOptions {
 export async function addClusterToRepository(folder: string, name: string, options: InitOptions): Promise<number> {
   checkClusterFolderName(name);
   const top = enclosingClusterFolder(folder)?.repositoryRoot ?? resolve(folder);
-  const place = clusterLocation(top, name);
-  refuseWhatIsThere(top, place.clusterYamlPath);
+  const location = clusterLocation(top, name);
+  checkRoomForCluster(top, location.clusterYamlPath);
   await checkRepositoryVersion(top, {
     npmCall: npmCommand('init'),
     onlyReads: options.dryRun === true,
     yes: options.yes,
   });
-  const existing = otherClusters(place.clusterYamlPath)[0]?.cluster;
+
+  const existing = otherClusters(location.clusterYamlPath)[0]?.cluster;
   const given = { name, ...(existing && { version: existing.version }), ...options };
   const answers = await askForNewCluster(given, name, existing?.hosts[0]?.ssh.port);
-  return keepingAnswers(answers, () => writeClusterFile(top, place, answers, options));
+  return showingAnswersOnFailure(answers, () => writeClusterFile(top, location, answers, options));
 }
 
 async function writeClusterFile(
   top: string,
-  place: ClusterLocation,
+  location: ClusterLocation,
   { cluster, hostKeys }: NewClusterAnswers,
   options: InitOptions,
 ): Promise<number> {
-  const text = schemaFrom(top, newClusterYaml(await offerPassword(cluster, options)));
-  checkClusterNamesDistinct([...repositoryClusters(top), { ...place, declaredName: declaredClusterName(text) }]);
-  checkCompiles(place.clusterYamlPath, text);
-  process.stdout.write(`${place.clusterYamlPath}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
+  const text = withSchemaPathForClusterFolder(top, newClusterYaml(await offerPassword(cluster, options)));
+  checkClusterNamesDistinct([...repositoryClusters(top), { ...location, declaredName: declaredClusterName(text) }]);
+  checkCompiles(location.clusterYamlPath, text);
+
+  process.stdout.write(`${location.clusterYamlPath}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
   if (options.dryRun === true) return 0;
   if (!(await confirmFileWrites(options, 'Write this file?', 'yes'))) return 1;
-  writeFileAtomically(place.clusterYamlPath, text);
+
+  writeFileAtomically(location.clusterYamlPath, text);
   if (hostKeys.length > 0) await addHostKeys(join(top, KNOWN_HOSTS_FILE), hostKeys);
-  const goThere = top === repositoryRootOf(CLUSTER) ? '' : `  ${localCommand('cd', top)}\n`;
+
+  const cdLine = top === repositoryRootOf(CLUSTER) ? '' : `  ${localCommand('cd', top)}\n`;
   process.stdout.write(`Next (the deploy asks before each change):
-${goThere}  ${spellCommand('deploy --cluster', place.name)}
+${cdLine}  ${spellCommand('deploy --cluster', location.name)}
 `);
   return 0;
 }
 
-function refuseWhatIsThere(top: string, file: string): void {
+function checkRoomForCluster(top: string, file: string): void {
   if (!existsSync(join(top, '.github/actions/deploy/action.yml')))
     throw new DeployError({
       code: 'E_NO_REPOSITORY',
@@ -297,7 +338,7 @@ function refuseWhatIsThere(top: string, file: string): void {
  * Adjusts the path of the JSON schema in a cluster file for `clusters/NAME/`. A repository that was made from the
  * template keeps its schema in compiler/.
  */
-function schemaFrom(top: string, text: string): string {
+function withSchemaPathForClusterFolder(top: string, text: string): string {
   const schema = [SCHEMA_PATH, 'compiler/cluster.schema.json'].find(path => existsSync(join(top, path))) ?? SCHEMA_PATH;
   return text.replaceAll(`./${SCHEMA_PATH}`, `../../${schema}`);
 }
@@ -308,6 +349,7 @@ function schemaFrom(top: string, text: string): string {
 function checkCompiles(file: string, text: string): void {
   const { files, diagnostics } = compile({ file, text, previous: null, others: otherClusters(file) });
   if (files !== null) return;
+
   writeMessage(process.stderr, renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({
     code: 'E_CLUSTER_FILE',

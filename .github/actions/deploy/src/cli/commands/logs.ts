@@ -57,10 +57,11 @@ interface LogSource {
  */
 async function followLogs(options: FollowOptions): Promise<number> {
   const { machines, desired } = await findTargetMachines(options);
-  const all = desired === null ? await discoverLogs(machines, options) : declaredLogs(machines);
+  const allSources = desired === null ? await discoverLogs(machines, options) : declaredLogs(machines);
   const { service } = options;
-  const sources = all.filter(({ serviceName }) => service === undefined || serviceName === service);
-  if (sources.length === 0) throw noSource(all);
+  const sources = allSources.filter(({ serviceName }) => service === undefined || serviceName === service);
+  if (sources.length === 0) throw unknownServiceError(allSources);
+
   const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
   const ended = new AbortController();
   // Lift the listener limit: every followed log listens to this signal, and Node warns of a leak above ten.
@@ -69,23 +70,24 @@ async function followLogs(options: FollowOptions): Promise<number> {
   process.once('SIGINT', stop).once('SIGTERM', stop);
   // Also stop when standard output is closed, as by `| head`.
   process.stdout.once('close', stop);
+
   const secrets = desired === null ? [] : secretValuesToMask(desired, process.env);
   const labels = sources.map(
     ({ machine, serviceName }) => `${machine.sshTarget.address} ${serviceName.replace(/^starrocks-/, '')}`,
   );
-  const columns = Math.max(...labels.map(({ length }) => length));
+  const prefixWidth = Math.max(...labels.map(({ length }) => length));
   try {
-    const read = await Promise.all(
-      sources.map((source, at) =>
-        follow(source, {
+    const wasReadBySource = await Promise.all(
+      sources.map((source, index) =>
+        followLog(source, {
           connections,
           signal: ended.signal,
-          linePrefix: (labels[at] ?? '').padEnd(columns),
+          linePrefix: (labels[index] ?? '').padEnd(prefixWidth),
           filterAndMaskLine: createLineFilter(options.grep ?? '', secrets),
         }),
       ),
     );
-    return read.includes(true) ? 0 : 1;
+    return wasReadBySource.includes(true) ? 0 : 1;
   } finally {
     process.removeListener('SIGINT', stop).removeListener('SIGTERM', stop);
     process.stdout.removeListener('close', stop);
@@ -94,11 +96,11 @@ async function followLogs(options: FollowOptions): Promise<number> {
 }
 
 /** The masker also gets the lines that `--grep` leaves out, because a secret may begin in one of them. */
-function createLineFilter(wanted: string, secrets: readonly string[]): LogFollowContext['filterAndMaskLine'] {
+function createLineFilter(searchText: string, secrets: readonly string[]): LogFollowContext['filterAndMaskLine'] {
   const mask = createLogStreamMasker(secrets);
   return line => {
     const masked = mask(`${line}\n`).slice(0, -1);
-    return line.toLowerCase().includes(wanted.toLowerCase()) ? masked : null;
+    return line.toLowerCase().includes(searchText.toLowerCase()) ? masked : null;
   };
 }
 
@@ -107,11 +109,11 @@ const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
     (machine.host === null ? [] : allServicesOf(machine.host)).map(({ name }) => ({
       machine,
       serviceName: name,
-      followCommand: logOf(name),
+      followCommand: followCommandOfContainer(name),
     })),
   );
 
-const logOf = (container: string) => (from: string, value: string) =>
+const followCommandOfContainer = (container: string) => (from: string, value: string) =>
   ['sh -c', shellQuote(minifyScript(followScript)), 'sh', ...[container, from, value].map(shellQuote)].join(' ');
 
 /** Finds the logs of a cluster that has no cluster.yaml, by asking each machine which nodes run on it. */
@@ -124,16 +126,19 @@ async function discoverLogs(machines: readonly TargetMachine[], options: FollowO
     credentials: await loadUserSshKeys(options.identity),
     knownHosts: await trustedHostKeys(options),
   };
-  const seen = await inventoryMachines(addresses, ssh);
+
+  const inventory = await inventoryMachines(addresses, ssh);
   return machines.flatMap(machine => {
-    const answer = seen[machine.sshTarget.address];
+    const answer = inventory[machine.sshTarget.address];
     if (answer?.known !== true) {
       process.stderr.write(`${machine.sshTarget.address}: ${escapeControlCharacters(answer?.reason ?? 'not asked')}\n`);
       return [];
     }
+
     return answer.value.nodes.map(({ kind, container, starRocksHome }) => {
       const file = shellQuote(`${starRocksHome}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
-      const followCommand = container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : logOf(container.name);
+      const followCommand =
+        container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : followCommandOfContainer(container.name);
       return { machine, serviceName: kind, followCommand };
     });
   });
@@ -148,54 +153,79 @@ interface LogFollowContext {
 }
 
 /** A line of `docker logs --timestamps`: the time, then the text. */
-const TIMED = /^(\d{4}-\d\d-\d\dT[\d:.]+Z) ?(.*)$/s;
+const TIMESTAMPED_LINE = /^(\d{4}-\d\d-\d\dT[\d:.]+Z) ?(.*)$/s;
 
 /** How many timestamps are kept, to drop the lines that Docker repeats after a reconnect. */
 const REMEMBERED_LINES = 20_000;
 
+/** Recognizes the lines that come again after a reconnect, and knows where to resume the log. */
+class LogPosition {
+  /** The latest timestamp so far; '' before the first. */
+  latestTimestamp = '';
+  readonly #timestamps = new Set<string>();
+  #lastUntimedLine = '';
+
+  /** Notes a line, and returns its text without the timestamp; null if the line is a repeat. */
+  takeNewText(line: string): string | null {
+    const [, timestamp, text = line] = TIMESTAMPED_LINE.exec(line) ?? [];
+    if (timestamp === undefined) {
+      if (line === this.#lastUntimedLine) return null;
+      this.#lastUntimedLine = line;
+      return text;
+    }
+    if (this.#timestamps.has(timestamp)) return null;
+
+    this.#timestamps.add(timestamp);
+    if (timestamp > this.latestTimestamp) this.latestTimestamp = timestamp;
+    if (this.#timestamps.size > REMEMBERED_LINES) {
+      for (const old of [...this.#timestamps].slice(0, REMEMBERED_LINES / 2)) this.#timestamps.delete(old);
+    }
+    return text;
+  }
+}
+
 /**
  * Prints one log's new lines until `signal` aborts, and reconnects when needed. Returns whether the log could be read.
  */
-async function follow(
+async function followLog(
   source: LogSource,
   { connections, signal, linePrefix, filterAndMaskLine }: LogFollowContext,
 ): Promise<boolean> {
-  const seen = new Set<string>();
-  let last = '';
-  let complaint = '';
-  const say = (text: string) => void process.stderr.write(`${linePrefix}  ${text}\n`);
-  const take = (line: string) => {
-    const [, at, text = line] = TIMED.exec(line) ?? [];
-    if (at === undefined ? line === complaint : seen.has(at)) return;
-    if (at === undefined) complaint = line;
-    else {
-      seen.add(at);
-      if (at > last) last = at;
-      if (seen.size > REMEMBERED_LINES) for (const old of [...seen].slice(0, REMEMBERED_LINES / 2)) seen.delete(old);
-    }
-    const kept = filterAndMaskLine(text);
-    return kept === null
-      ? undefined
-      : writeWithBackpressure(process.stdout, `${linePrefix}  ${escapeOutputLine(kept)}\n`);
+  const position = new LogPosition();
+  const printStatus = (text: string) => void process.stderr.write(`${linePrefix}  ${text}\n`);
+  const printLogLine = (line: string) => {
+    const text = position.takeNewText(line);
+    const shown = text === null ? null : filterAndMaskLine(text);
+    if (shown === null) return;
+    return writeWithBackpressure(process.stdout, `${linePrefix}  ${escapeOutputLine(shown)}\n`);
   };
-  for (let isLost = false, hasRead = false; ; ) {
-    const lines = new LineSplitter(take);
+
+  let isLost = false;
+  let hasRead = false;
+  for (;;) {
+    const lines = new LineSplitter(printLogLine);
     try {
       const { sshTarget } = source.machine;
       const command =
-        last === '' ? source.followCommand('--tail', String(INITIAL_LINES)) : source.followCommand('--since', last);
+        position.latestTimestamp === ''
+          ? source.followCommand('--tail', String(INITIAL_LINES))
+          : source.followCommand('--since', position.latestTimestamp);
       const connection = await connections.connect(sshTarget);
       const running = await runStreamedCommand(
         connection,
         { command, sudo: sshTarget.sudo, lifetime: 'tied' },
         { stdout: lines, stderr: lines },
       );
-      if (isLost) say('connected again');
+
+      if (isLost) printStatus('connected again');
       isLost = false;
       hasRead = true;
+
       const stop = () => void running.stop();
       signal.addEventListener('abort', stop);
-      await Promise.race([running.exitCode, aborted(signal)]).finally(() => signal.removeEventListener('abort', stop));
+      await Promise.race([running.exitCode, shortlyAfterAbort(signal)]).finally(() =>
+        signal.removeEventListener('abort', stop),
+      );
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
       if (!TRANSIENT_CODES.test(error.problem.code)) {
@@ -203,9 +233,10 @@ async function follow(
         return hasRead;
       }
       if (!isLost && !signal.aborted)
-        say(`${escapeControlCharacters(error.problem.message)} Trying again until Ctrl-C.`);
+        printStatus(`${escapeControlCharacters(error.problem.message)} Trying again until Ctrl-C.`);
       isLost = true;
     }
+
     if (signal.aborted) return hasRead;
     await sleep(PAUSE_MS, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return hasRead;
@@ -213,20 +244,20 @@ async function follow(
 }
 
 /** Resolves 500 ms after `signal` aborts. Waiting on it keeps a hanging machine from blocking the program's exit. */
-const aborted = (signal: AbortSignal): Promise<void> =>
+const shortlyAfterAbort = (signal: AbortSignal): Promise<void> =>
   new Promise(done => {
     if (signal.aborted) done();
     else signal.addEventListener('abort', () => setTimeout(done, 500), { once: true });
   });
 
-const noSource = (all: readonly LogSource[]): DeployError =>
+const unknownServiceError = (allSources: readonly LogSource[]): DeployError =>
   new DeployError({
     code: 'E_UNKNOWN_SERVICE',
     message: 'None of these machines has such a service.',
     hint:
-      all.length === 0
+      allSources.length === 0
         ? 'Choose other machines.'
-        : `Choose among ${[...new Set(all.map(({ serviceName }) => serviceName))].join(', ')}.`,
+        : `Choose among ${[...new Set(allSources.map(({ serviceName }) => serviceName))].join(', ')}.`,
   });
 
 export const LOGS_COMMAND = defineClusterCommand('logs', {
@@ -266,10 +297,14 @@ interface LogsOptions extends PeriodOptions, FollowOptions {
 async function logs(options: LogsOptions): Promise<number> {
   // `--address` implies `--follow`, because only `followLogs` can find the logs of a cluster without a cluster.yaml.
   if (options.follow === true || options.address !== undefined) return followLogs(options);
+
   const { json, out, since, grep } = options;
-  if (json !== true) return (out ?? since ?? grep) === undefined ? printLastLines(options) : readLogsOfPeriod(options);
+  const asksForPeriod = (out ?? since ?? grep) !== undefined;
+  if (json !== true) return asksForPeriod ? readLogsOfPeriod(options) : printLastLines(options);
+
   // A report is one value in memory, so it has only the last lines, even beside a folder.
-  return Math.max(out === undefined ? 0 : await readLogsOfPeriod(options), await printLastLines(options));
+  const folderExitCode = out === undefined ? 0 : await readLogsOfPeriod(options);
+  return Math.max(folderExitCode, await printLastLines(options));
 }
 
 async function printLastLines(options: LogsOptions): Promise<number> {
@@ -278,6 +313,7 @@ async function printLastLines(options: LogsOptions): Promise<number> {
   else
     for (const { name, text } of report.logs.filter(log => log.text !== ''))
       process.stdout.write(`==> ${name} <==\n${text.split('\n').map(escapeOutputLine).join('\n')}\n`);
+
   // Problems go to standard error, because a program may read the logs.
   for (const problem of report.problems) printNotice(problemText(problem));
   process.stderr.write(`${escapeControlCharacters(runResultSentence(report))}\n`);

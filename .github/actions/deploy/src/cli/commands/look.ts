@@ -72,46 +72,48 @@ async function look(address: string, options: LookOptions): Promise<number> {
       ? `${JSON.stringify(assessment, null, 2)}\n`
       : renderClusterAssessment(assessment, terminalColour()),
   );
-  return exitCode(assessment);
+  return exitCodeOfAssessment(assessment);
 }
 
-const exitCode = ({ findings, assessment: { state } }: ClusterAssessment): number =>
+const exitCodeOfAssessment = ({ findings, assessment: { state } }: ClusterAssessment): number =>
   state === 'outage' || state === 'unknown' || findings.some(({ level }) => level === 'bad') ? 2 : 0;
 
 /**
  * Reads a cluster's members and state from one FE, and then inspects each of its machines over SSH.
- * @param known returns the trusted host keys for the machines that the FE lists
+ * @param readHostKeys returns the trusted host keys for the machines that the FE lists
  */
 export async function inspectCluster(
   address: string,
   options: LookOptions,
-  known = defaultKnownHosts,
+  readHostKeys = defaultKnownHosts,
 ): Promise<InspectedCluster> {
-  const where = { ...parseFeAddress(address), user: options.user };
-  printProgress(`Asking ${where.host} for the cluster, for at most ${SURVEY_LIMITS.totalMs / 1000} s …`);
-  const cluster = await withPasswordPrompt(where, access => surveyCluster(access)).catch(async error => {
-    throw (await withoutLeader(error, where.host, options, known)) ?? error;
+  const login = { ...parseFeAddress(address), user: options.user };
+  printProgress(`Asking ${login.host} for the cluster, for at most ${SURVEY_LIMITS.totalMs / 1000} s …`);
+  const cluster = await withPasswordPrompt(login, access => surveyCluster(access)).catch(async error => {
+    throw (await explainClosedFePort(error, login.host, options, readHostKeys)) ?? error;
   });
+
   const { frontends, backends, compute_nodes } = cluster;
   const addresses = [...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host))];
-  return { cluster, machines: options.ssh ? await overSsh(addresses, options, known) : {} };
+  return { cluster, machines: options.ssh ? await inspectMachines(addresses, options, readHostKeys) : {} };
 }
 
 /**
  * Improves the error for a closed FE port by naming the nodes that do run on that machine, such as a lone BE. Returns
  * null for any other error, or if no node is found there.
  */
-async function withoutLeader(
+async function explainClosedFePort(
   error: unknown,
   host: string,
   options: LookOptions,
-  known: typeof defaultKnownHosts,
+  readHostKeys: typeof defaultKnownHosts,
 ): Promise<DeployError | null> {
   if (!(error instanceof DeployError) || error.problem.code !== 'E_PORT_CLOSED' || !options.ssh) return null;
-  const seen = (await overSsh([host], options, known))[host];
-  return seen?.known !== true || seen.value.nodes.length === 0
-    ? null
-    : new DeployError({ ...error.problem, ...noFeOnHostMessage(host, seen.value.nodes) });
+
+  const inventory = (await inspectMachines([host], options, readHostKeys))[host];
+  if (inventory?.known !== true || inventory.value.nodes.length === 0) return null;
+
+  return new DeployError({ ...error.problem, ...noFeOnHostMessage(host, inventory.value.nodes) });
 }
 
 /**
@@ -123,14 +125,15 @@ export function noFeOnHostMessage(
   nodes: readonly (Pick<RunningNode, 'kind' | 'env'> & { readonly container: { readonly name: string } | null })[],
 ): { readonly message: string; readonly hint: string } {
   const kinds = nodes.map(({ kind }) => `${kind === 'fe' ? 'an' : 'a'} ${kind.toUpperCase()}`).join(' and ');
-  const first = nodes
+  const otherFe = nodes
     .flatMap(({ env }) => [env['MASTER_FE_HOST'], env['FE_HOST']])
-    .find(one => one !== undefined && one !== host);
+    .find(address => address !== undefined && address !== host);
   const names = shellLine(nodes.flatMap(({ container }) => container?.name ?? []));
   const stop = names === '' ? 'stop them there' : `run \`docker rm -f ${names}\` there`;
+
   return {
     message: `${capitalize(kinds)} ${nodes.length === 1 ? 'runs' : 'run'} on ${host}, but no FE answers there.`,
-    hint: `Look at the cluster from another FE: ${quoteCommand('look', first ?? 'ADDRESS')}. If ${host} is not on that page, it has left the cluster: ${stop}.`,
+    hint: `Look at the cluster from another FE: ${quoteCommand('look', otherFe ?? 'ADDRESS')}. If ${host} is not on that page, it has left the cluster: ${stop}.`,
   };
 }
 
@@ -141,21 +144,21 @@ const defaultKnownHosts = (_addresses: readonly string[], { knownHosts }: LookOp
  * Inspects the machines over SSH. If the SSH key is missing or known_hosts is unreadable, reports every machine as
  * unknown, with that reason.
  */
-async function overSsh(
+async function inspectMachines(
   addresses: readonly string[],
   options: LookOptions,
-  knownTo: typeof defaultKnownHosts,
+  readHostKeys: typeof defaultKnownHosts,
 ): Promise<InventoryByAddress> {
   const { sshUser: user, sshPort: port, identity } = options;
   try {
     const credentials = await loadUserSshKeys(identity);
-    const known = await knownTo(addresses, options);
+    const knownHosts = await readHostKeys(addresses, options);
     printProgress(`Asking ${plural(addresses.length, 'machine')} over SSH …`);
-    return await inventoryMachines(addresses, { user, port, credentials, knownHosts: known });
+    return await inventoryMachines(addresses, { user, port, credentials, knownHosts });
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
-    const why = unknownWithReason(error.problem.message.replace(/\.$/, ''));
-    return Object.fromEntries(addresses.map(address => [address, why]));
+    const unknown = unknownWithReason(error.problem.message.replace(/\.$/, ''));
+    return Object.fromEntries(addresses.map(address => [address, unknown]));
   }
 }
 

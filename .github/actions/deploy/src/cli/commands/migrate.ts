@@ -57,7 +57,7 @@ interface MigrateOptions {
 
 const git = async (...words: string[]): Promise<string> => (await runProgram('git', words)).stdout;
 const textOf = (path: string): string | null => readBytesIfExists(path)?.toString() ?? null;
-const lines = (text: string): string[] => text.split('\0').filter(line => line !== '');
+const splitAtNul = (text: string): string[] => text.split('\0').filter(line => line !== '');
 
 /**
  * Converts a repository that was created from the GitHub template to the smaller layout that `init` writes. Keeps
@@ -67,23 +67,26 @@ const lines = (text: string): string[] => text.split('\0').filter(line => line !
 async function migrate(options: MigrateOptions): Promise<number> {
   const release = filesOfRunningRelease();
   await checkRepository();
+
   const starterFiles = new Map([
     ...userOwnedStarterFiles(checkClusters()),
     ...vsCodeFiles(),
     ...Object.entries(release.workflows),
   ]);
-  const there = await trackedFiles();
+  const trackedTexts = await readTrackedFiles();
   const plan = planTemplateMigration({
-    trackedFiles: there,
-    template: createTemplateFileMatcher(await copiedByGitHub()),
+    trackedFiles: trackedTexts,
+    template: createTemplateFileMatcher(await findInitialTemplateCommit()),
     starterFiles,
     programFiles: new Map([...Object.entries(release.action), ...prettierIgnoreUpdates('.')]),
-    deletedStarterFiles: await deletedOf([...starterFiles.keys()].filter(path => !there.has(path))),
+    deletedStarterFiles: await pathsInGitHistory([...starterFiles.keys()].filter(path => !trackedTexts.has(path))),
   });
-  printLine(overview(plan, there));
+
+  printLine(migrationOverview(plan, trackedTexts));
   if (options.dryRun === true) return 2;
   if (!(await confirmFileWrites(options, 'Do this?'))) return 1;
-  await apply(plan);
+
+  await applyMigration(plan);
   printLine(`\n${(await compileWithNewRelease(PROGRAM_PATH, '.')).trimEnd()}\n`);
   const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
   printLine(output);
@@ -123,10 +126,12 @@ function checkClusters(): string {
       readPreviousConf: () => readCompiledConf(generatedFolder),
     });
     if (clusterJson !== null) return clusterJson.cluster;
+
     const errors = diagnostics.filter(({ severity }) => severity === 'error');
     process.stderr.write(`${renderForTerminal(errors, decodeText(bytes), terminalColour())}\n`);
     return null;
   });
+
   const [first] = names;
   if (first !== undefined && first !== null && !names.includes(null)) return first;
   throw new DeployError({
@@ -137,8 +142,8 @@ function checkClusters(): string {
   });
 }
 
-async function trackedFiles(): Promise<TextsByPath> {
-  const paths = lines(await git('ls-files', '-z'));
+async function readTrackedFiles(): Promise<TextsByPath> {
+  const paths = splitAtNul(await git('ls-files', '-z'));
   return new Map(
     paths.flatMap(path =>
       lstatSync(path, { throwIfNoEntry: false })?.isFile() === true
@@ -149,24 +154,26 @@ async function trackedFiles(): Promise<TextsByPath> {
 }
 
 /** Returns those of the given paths that appear in the git history. */
-async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
-  const found = await Promise.all(
+async function pathsInGitHistory(paths: readonly string[]): Promise<Set<string>> {
+  const matches = await Promise.all(
     paths.map(async path => ((await git('rev-list', '-1', 'HEAD', '--', path)) === '' ? [] : [path])),
   );
-  return new Set(found.flat());
+  return new Set(matches.flat());
 }
 
 /**
  * Finds the initial commit that GitHub's **Use this template** button made; null if there is none. That commit holds
  * exactly the template's files, even if the template was between two releases then.
  */
-async function copiedByGitHub(): Promise<InitialTemplateCommit | null> {
+async function findInitialTemplateCommit(): Promise<InitialTemplateCommit | null> {
   const roots = await git('log', '--max-parents=0', '--format=%H %ce %s', 'HEAD');
   const commit = /^(\w+) noreply@\S+ Initial commit$/m.exec(roots)?.[1];
   if (commit === undefined) return null;
-  const allPaths = new Set(lines(await git('ls-tree', '-r', '-z', '--name-only', commit)));
+
+  const allPaths = new Set(splitAtNul(await git('ls-tree', '-r', '-z', '--name-only', commit)));
   if (!allPaths.has('compiler/compile.ts')) return null;
-  const changed = new Set(lines(await git('diff', '-z', '--name-only', '--no-renames', commit, 'HEAD')));
+
+  const changed = new Set(splitAtNul(await git('diff', '-z', '--name-only', '--no-renames', commit, 'HEAD')));
   return {
     allPaths,
     unchangedPaths: new Set([...allPaths].filter(path => !changed.has(path))),
@@ -175,7 +182,7 @@ async function copiedByGitHub(): Promise<InitialTemplateCommit | null> {
   };
 }
 
-function overview(
+function migrationOverview(
   {
     filesToRemove,
     filesToWrite,
@@ -184,44 +191,53 @@ function overview(
     ownerFilesThatStay,
     removedButStillUsed,
   }: TemplateMigrationPlan,
-  there: TextsByPath,
+  trackedTexts: TextsByPath,
 ): string {
-  const list = (title: string, all: readonly string[]): string[] =>
-    all.length === 0 ? [] : ['', title, ...all.map(one => `  ${escapeControlCharacters(one)}`)];
+  const section = (title: string, entries: readonly string[]): string[] =>
+    entries.length === 0 ? [] : ['', title, ...entries.map(entry => `  ${escapeControlCharacters(entry)}`)];
+  const writtenOutsideProgram = [...filesToWrite.keys()].filter(path => !path.startsWith('.github/actions/'));
+
   return [
     `Removes ${plural(filesToRemove.length, 'file')} of the template, which nobody has changed. Git keeps them.`,
-    `Writes the program, its manuals, and ${[...filesToWrite.keys()].filter(path => !path.startsWith('.github/actions/')).join(', ')}.`,
-    ...list('Yours, or changed by you, so they stay:', ownerFilesThatStay),
-    ...list(
+    `Writes the program, its manuals, and ${writtenOutsideProgram.join(', ')}.`,
+    ...section('Yours, or changed by you, so they stay:', ownerFilesThatStay),
+    ...section(
       'Changed by you, but the program needs their places. Your texts go to:',
       filesToKeepAsOrig.map(path => `${path}.orig`),
     ),
-    ...list(
+    ...section(
       'These use parts of the template that go. Change them:',
       removedButStillUsed.map(({ usedBy, fileOrScript }) => `${usedBy}: ${fileOrScript}`),
     ),
-    ...[...editedWorkflows].flatMap(([path, to]) => [
+    ...[...editedWorkflows].flatMap(([path, newText]) => [
       '',
       `${path} was changed here, so it stays. These lines differ from those of this version:`,
-      ...workflowPatch({ path, oldText: there.get(path) ?? '', newText: to })
+      ...workflowPatch({ path, oldText: trackedTexts.get(path) ?? '', newText })
         .split('\n')
         .map(escapeControlCharacters),
     ]),
   ].join('\n');
 }
 
-async function apply({ filesToRemove, filesToWrite, filesToKeepAsOrig }: TemplateMigrationPlan): Promise<void> {
+async function applyMigration({
+  filesToRemove,
+  filesToWrite,
+  filesToKeepAsOrig,
+}: TemplateMigrationPlan): Promise<void> {
   const program = readFileSync(runningProgramPath(), 'utf8');
+
   for (const path of filesToKeepAsOrig) copyFileSync(path, `${path}.orig`);
   for (const path of filesToRemove) rmSync(path);
   for (const folder of ['compiler', 'test', '.ci', '.github']) removeEmptyFolders(folder);
   for (const [path, text] of filesToWrite) writeFileAtomically(path, text);
   writeFileAtomically(PROGRAM_PATH, program);
+
   const origin = await detectInstallSource();
   if (origin !== null) writeFileAtomically(UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin));
   else printLine(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
-  for (const path of [...findClusters('.').map(({ clusterYamlPath }) => clusterYamlPath), '.vscode/settings.json'])
-    moveSchema(path);
+
+  const clusterFiles = findClusters('.').map(({ clusterYamlPath }) => clusterYamlPath);
+  for (const path of [...clusterFiles, '.vscode/settings.json']) replaceSchemaPath(path);
   await lockPackages();
 }
 
@@ -232,7 +248,7 @@ function removeEmptyFolders(folder: string): void {
 }
 
 /** Replaces the old path of the JSON schema in a file. That path appears only in comments and in editor settings. */
-function moveSchema(path: string): void {
+function replaceSchemaPath(path: string): void {
   const text = readBytesIfExists(path)?.toString('latin1') ?? '';
   const moved = text.replaceAll('compiler/cluster.schema.json', SCHEMA_PATH);
   if (moved !== text) writeFileAtomically(path, Buffer.from(moved, 'latin1'));
@@ -241,6 +257,7 @@ function moveSchema(path: string): void {
 /** Updates package-lock.json to match package.json, so that `npm ci` works. Only new packages need the npm registry. */
 async function lockPackages(): Promise<void> {
   if (!existsSync('package.json')) return;
+
   // Drop the npm_* variables of the `npm run` that started this program: they describe another folder and command.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('npm_')));
   // On Windows, npm is a script that needs a shell. Take the system's own, sh or cmd, in place of zx's bash.

@@ -58,31 +58,33 @@ interface PortsOptions {
 async function ports(options: PortsOptions): Promise<number> {
   const { cluster } = await readDesiredState(options.generated);
   await assertGeneratedIsFresh(options.cluster, options.generated);
-  const reach = await openSshPoolWithUserKeys(options, cluster);
-  const ask = async (host: CompiledHost): Promise<NewMachinePorts | DeployedMachinePorts> => {
+
+  const pool = await openSshPoolWithUserKeys(options, cluster);
+  const askMachine = async (host: CompiledHost): Promise<NewMachinePorts | DeployedMachinePorts> => {
     try {
-      return await readTakenPorts(host, cluster, await reach.connect({ ...host.ssh, address: host.address }));
+      return await readTakenPorts(host, cluster, await pool.connect({ ...host.ssh, address: host.address }));
     } catch (error) {
       if (error instanceof DeployError) return { problems: [error.problem] };
       throw error;
     }
   };
-  const asked = await Promise.all(cluster.hosts.filter(host => !host.maintenance).map(ask)).finally(() =>
-    reach.close(),
-  );
-  const problems = asked.flatMap(one => ('problems' in one ? one.problems : []));
+
+  const hosts = cluster.hosts.filter(host => !host.maintenance);
+  const answers = await Promise.all(hosts.map(askMachine)).finally(() => pool.close());
+  const problems = answers.flatMap(answer => ('problems' in answer ? answer.problems : []));
   for (const problem of problems) printNotice(problemText(problem));
-  const code = problems.length > 0 ? 1 : 0;
-  const fresh = asked.flatMap(one => ('portsInUse' in one ? [one] : []));
-  const wanted = chooseFreePorts(cluster, fresh);
-  const found =
-    Object.keys(wanted.fe).length + wanted.be.length > 0
-      ? await writePorts(options, wanted, cluster)
-      : fresh.length > 0
-        ? [`Every port is free on the ${plural(fresh.length, 'machine')} not deployed yet.`]
-        : ['No machine is new, and deployed nodes keep their ports.'];
-  for (const line of found) process.stdout.write(`${line}\n`);
-  return code;
+
+  const newMachines = answers.flatMap(answer => ('portsInUse' in answer ? [answer] : []));
+  const freePorts = chooseFreePorts(cluster, newMachines);
+  const hasPortsToMove = Object.keys(freePorts.fe).length + freePorts.be.length > 0;
+  const lines = hasPortsToMove ? await writePorts(options, freePorts, cluster) : [nothingToMoveSentence(newMachines)];
+  for (const line of lines) process.stdout.write(`${line}\n`);
+  return problems.length > 0 ? 1 : 0;
+}
+
+function nothingToMoveSentence(newMachines: readonly NewMachinePorts[]): string {
+  if (newMachines.length === 0) return 'No machine is new, and deployed nodes keep their ports.';
+  return `Every port is free on the ${plural(newMachines.length, 'machine')} not deployed yet.`;
 }
 
 /** A machine that has never been deployed to, with the TCP ports that are already in use there. */
@@ -97,7 +99,10 @@ interface DeployedMachinePorts {
 }
 
 /** Reads the sockets from /proc, so that the machine needs neither `ss` nor `netstat`. */
-const LISTENING = 'cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; true';
+const LIST_SOCKETS_COMMAND = 'cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; true';
+
+/** The state of a listening socket in /proc/net/tcp. */
+const TCP_LISTEN = '0A';
 
 /** Asks a machine which ports are taken there. */
 export async function readTakenPorts(
@@ -106,28 +111,31 @@ export async function readTakenPorts(
   connection: SshConnection,
 ): Promise<NewMachinePorts | DeployedMachinePorts> {
   const limits = { timeoutMs: cluster.timeouts.query * 1000, maxBytes: 64 * 2 ** 20 };
-  const asked = Date.now();
+  const askedAtMs = Date.now();
   const answer = await connection.exec(readMachineStateCommand(host, cluster.timeouts), limits);
-  const machine = parseObservedMachine(host, cluster, answer, asked);
+  const machine = parseObservedMachine(host, cluster, answer, askedAtMs);
+
   if (!isUndeployedMachine(machine, cluster)) {
-    const found = evaluateCondition(PORTS_ARE_FREE, {
+    const result = evaluateCondition(PORTS_ARE_FREE, {
       host,
       machine,
       fleet: { desired: cluster, machines: new Map() },
     });
-    return { problems: found === null ? [] : blockingConditionProblems(host.address, [found]) };
+    return { problems: result === null ? [] : blockingConditionProblems(host.address, [result]) };
   }
-  const { stdout } = await connection.exec(LISTENING, limits);
+
+  const { stdout } = await connection.exec(LIST_SOCKETS_COMMAND, limits);
   const lines = stdout.split('\n');
   const taken = lines.flatMap(line => {
     const [, local, , state] = line.trim().split(/\s+/);
     const [address = '', port = ''] = local?.split(':') ?? [];
-    return state === '0A' && socketConflictsWithHostAddress(address, host.address) ? [Number.parseInt(port, 16)] : [];
+    const blocksPort = state === TCP_LISTEN && socketConflictsWithHostAddress(address, host.address);
+    return blocksPort ? [Number.parseInt(port, 16)] : [];
   });
   return { host, portsInUse: new Set(taken) };
 }
 
-interface WantedPorts {
+interface ChosenPorts {
   readonly fe: Partial<FePorts>;
   readonly be: { readonly address: string; readonly index: BeIndex; readonly ports: Partial<BePorts> }[];
 }
@@ -136,52 +144,57 @@ interface WantedPorts {
  * Picks the next free port above each taken one: BE ports per host, FE ports for all FEs alike.
  * @throws DeployError E_FE_PORT_TAKEN, E_NO_FREE_PORT
  */
-export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachinePorts[]): WantedPorts {
-  const carriers = fresh.filter(({ host }) => host.fe !== null);
-  // All FEs must use the same ports, so no FE port can change once any FE is deployed.
-  const fixed = carriers.length < cluster.hosts.filter(host => host.fe !== null).length;
-  const used = new Set(cluster.hosts.flatMap(host => host.be.flatMap(portsOf)));
-  const others = new Set(cluster.hosts.flatMap(host => portsOf(host.fe)));
-  const fe: Record<string, number> = {};
-  for (const [name, port] of Object.entries(cluster.fe_ports)) {
-    const taken = (candidate: number) => carriers.some(one => one.portsInUse.has(candidate));
-    const squatted = carriers.find(one => one.portsInUse.has(port));
-    if (squatted === undefined) continue;
-    if (fixed) throw fixedPort(name, port, squatted.host.address);
-    fe[name] = nextFree(
-      port,
-      candidate =>
-        taken(candidate) || used.has(candidate) || others.has(candidate) || Object.values(fe).includes(candidate),
-    );
-  }
+export function chooseFreePorts(cluster: ClusterJson, newMachines: readonly NewMachinePorts[]): ChosenPorts {
+  const fe = chooseFePorts(cluster, newMachines);
   const fePorts = new Set([...cluster.hosts.flatMap(host => portsOf(host.fe)), ...Object.values(fe)]);
-  const be = fresh.flatMap(({ host, portsInUse }) => {
-    const own = new Set(host.be.flatMap(portsOf));
-    return host.be.flatMap(one => {
-      const moved: Record<string, number> = {};
-      for (const [name, port] of Object.entries(one.ports)) {
-        if (!portsInUse.has(port)) continue;
-        moved[name] = nextFree(
-          port,
-          candidate => portsInUse.has(candidate) || own.has(candidate) || fePorts.has(candidate),
-        );
-        own.add(moved[name]);
-      }
-      return Object.keys(moved).length === 0 ? [] : [{ address: host.address, index: one.index, ports: moved }];
-    });
+  return { fe, be: newMachines.flatMap(machine => chooseBePorts(machine, fePorts)) };
+}
+
+function chooseFePorts(cluster: ClusterJson, newMachines: readonly NewMachinePorts[]): Record<string, number> {
+  const newFeMachines = newMachines.filter(({ host }) => host.fe !== null);
+  // All FEs must use the same ports, so no FE port can change once any FE is deployed.
+  const isAnyFeDeployed = newFeMachines.length < cluster.hosts.filter(host => host.fe !== null).length;
+  const declaredPorts = new Set(cluster.hosts.flatMap(host => [...host.be, host.fe].flatMap(portsOf)));
+
+  const moved: Record<string, number> = {};
+  const isTaken = (port: number): boolean =>
+    newFeMachines.some(({ portsInUse }) => portsInUse.has(port)) ||
+    declaredPorts.has(port) ||
+    Object.values(moved).includes(port);
+
+  for (const [name, port] of Object.entries(cluster.fe_ports)) {
+    const conflicting = newFeMachines.find(({ portsInUse }) => portsInUse.has(port));
+    if (conflicting === undefined) continue;
+    if (isAnyFeDeployed) throw fePortTakenError(name, port, conflicting.host.address);
+    moved[name] = nextFreePort(port, isTaken);
+  }
+  return moved;
+}
+
+function chooseBePorts({ host, portsInUse }: NewMachinePorts, fePorts: ReadonlySet<number>): ChosenPorts['be'] {
+  const bePorts = new Set(host.be.flatMap(portsOf));
+  const isTaken = (port: number): boolean => portsInUse.has(port) || bePorts.has(port) || fePorts.has(port);
+
+  return host.be.flatMap(backend => {
+    const moved: Record<string, number> = {};
+    for (const [name, port] of Object.entries(backend.ports)) {
+      if (!portsInUse.has(port)) continue;
+      moved[name] = nextFreePort(port, isTaken);
+      bePorts.add(moved[name]);
+    }
+    return Object.keys(moved).length === 0 ? [] : [{ address: host.address, index: backend.index, ports: moved }];
   });
-  return { fe, be };
 }
 
 /** Returns all ports of a service, including those that only its conf file names. */
 const portsOf = (service: BeService | FeService | null): number[] =>
   service === null ? [] : Object.values(openedPorts(service));
 
-const HIGHEST = 65_535;
+const HIGHEST_PORT = 65_535;
 
-function nextFree(port: number, taken: (candidate: number) => boolean): number {
-  for (let candidate = port + 1; candidate <= HIGHEST; candidate += 1)
-    if (!taken(candidate) && !isEphemeralPort(candidate)) return candidate;
+function nextFreePort(port: number, isTaken: (candidate: number) => boolean): number {
+  for (let candidate = port + 1; candidate <= HIGHEST_PORT; candidate += 1)
+    if (!isTaken(candidate) && !isEphemeralPort(candidate)) return candidate;
   throw new DeployError({
     code: 'E_NO_FREE_PORT',
     message: `No port above ${port} is free.`,
@@ -189,7 +202,7 @@ function nextFree(port: number, taken: (candidate: number) => boolean): number {
   });
 }
 
-const fixedPort = (name: string, port: number, host: string): DeployError =>
+const fePortTakenError = (name: string, port: number, host: string): DeployError =>
   new DeployError({
     code: 'E_FE_PORT_TAKEN',
     host,
@@ -207,53 +220,59 @@ interface RewrittenClusterFile {
 }
 
 /**
- * Returns the text of cluster.yaml with the `wanted` ports written in. Compiles the result to verify the edit.
+ * Returns the text of cluster.yaml with `newPorts` written in. Compiles the result to verify the edit.
  * @param before the compiled cluster before the edit
- * @param conf returns the text of the conf files that were compiled before the edit
+ * @param readPreviousConf returns the text of the conf files that were compiled before the edit
  * @throws DeployError E_NOT_WRITTEN
  */
 export function withChangedPorts(
   text: string,
-  wanted: PortsToWrite,
+  newPorts: PortsToWrite,
   before: ClusterJson,
-  conf?: () => string,
+  readPreviousConf?: () => string,
 ): RewrittenClusterFile {
-  const { text: next, unplacedAddresses } = rewritePorts(formatClusterYamlWithoutVerifying(text), wanted);
+  const { text: newText, unplacedAddresses } = rewritePorts(formatClusterYamlWithoutVerifying(text), newPorts);
   const { clusterJson, diagnostics } = compile({
     file: 'cluster.yaml',
-    text: next,
+    text: newText,
     previous: JSON.stringify(before),
-    ...(conf === undefined ? {} : { readPreviousConf: conf }),
+    ...(readPreviousConf === undefined ? {} : { readPreviousConf }),
   });
+
   const placed = {
-    fe: unplacedAddresses.includes('defaults') ? {} : wanted.fe,
-    be: wanted.be.filter(({ address }) => !unplacedAddresses.includes(address)),
+    fe: unplacedAddresses.includes('defaults') ? {} : newPorts.fe,
+    be: newPorts.be.filter(({ address }) => !unplacedAddresses.includes(address)),
   };
-  const why = clusterJson === null ? diagnostics[0]?.message : difference(before, clusterJson, placed);
-  if (why === undefined) return { text: next, unwrittenPorts: unplacedAddresses };
+  const flaw = clusterJson === null ? diagnostics[0]?.message : findWrongPort(before, clusterJson, placed);
+  if (flaw === undefined) return { text: newText, unwrittenPorts: unplacedAddresses };
+
   throw new DeployError({
     code: 'E_NOT_WRITTEN',
-    message: `The cluster file was not changed, because these ports cannot be written into it: ${why}`,
-    hint: `Write them yourself: ${describePorts(wanted).join('; ')}.`,
+    message: `The cluster file was not changed, because these ports cannot be written into it: ${flaw}`,
+    hint: `Write them yourself: ${describePorts(newPorts).join('; ')}.`,
   });
 }
 
 /** Returns the first port that the edited file gets wrong, as a sentence; undefined if all are right. */
-function difference(before: ClusterJson, after: ClusterJson, { fe, be }: PortsToWrite): string | undefined {
-  const ports = { ...after.fe_ports };
-  for (const [name, port] of Object.entries(fe))
-    if (Object.entries(ports).every(one => one[0] !== name || one[1] !== port)) return `${name} would not be ${port}.`;
+function findWrongPort(before: ClusterJson, after: ClusterJson, { fe, be }: PortsToWrite): string | undefined {
+  const fePortsAfter = new Map(Object.entries(after.fe_ports));
+  for (const [name, port] of Object.entries(fe)) {
+    if (fePortsAfter.get(name) !== port) return `${name} would not be ${port}.`;
+  }
+
   for (const host of after.hosts) {
-    const moved = be.filter(one => one.address === host.address);
-    const old = before.hosts.find(one => one.address === host.address)?.be ?? [];
-    for (const service of host.be) {
-      const own = moved.find(one => one.index === service.index);
-      if (moved.length > 0 && own === undefined) continue;
-      const should = { ...old.find(one => one.index === service.index)?.ports, ...own?.ports };
-      const wrong = Object.entries(service.ports).find(([name, port]) =>
-        Object.entries(should).some(one => one[0] === name && one[1] !== port),
-      );
-      if (wrong !== undefined) return `${host.address} would get ${wrong[0]} ${wrong[1]}.`;
+    const movesOnHost = be.filter(({ address }) => address === host.address);
+    const backendsBefore = before.hosts.find(({ address }) => address === host.address)?.be ?? [];
+
+    for (const backend of host.be) {
+      const move = movesOnHost.find(({ index }) => index === backend.index);
+      if (movesOnHost.length > 0 && move === undefined) continue;
+
+      const portsBefore = backendsBefore.find(({ index }) => index === backend.index)?.ports;
+      const expected = new Map(Object.entries({ ...portsBefore, ...move?.ports }));
+      for (const [name, port] of Object.entries(backend.ports)) {
+        if (expected.has(name) && expected.get(name) !== port) return `${host.address} would get ${name} ${port}.`;
+      }
     }
   }
   return undefined;
@@ -269,13 +288,15 @@ export const describePorts = ({ fe, be }: PortsToWrite): string[] => [
 /** Writes the ports into the cluster file. @returns the lines to print */
 async function writePorts(
   { cluster: file, generated }: { readonly cluster: string; readonly generated: string },
-  wanted: PortsToWrite,
+  newPorts: PortsToWrite,
   before: ClusterJson,
 ): Promise<string[]> {
-  const old = decodeText(await readFile(file));
-  const { text, unwrittenPorts } = withChangedPorts(old, wanted, before, () => readCompiledConf(generated));
-  if (text !== old) writeFileAtomically(file, text);
-  const shared = unwrittenPorts.map(place => `${place}: write these yourself, its entry is shared with others`);
-  const changed = text === old ? `${file} did not change.` : `${file} changed. Now run ${quoteCommand('compile')}.`;
-  return [...describePorts(wanted), ...shared, changed];
+  const oldText = decodeText(await readFile(file));
+  const { text, unwrittenPorts } = withChangedPorts(oldText, newPorts, before, () => readCompiledConf(generated));
+  if (text !== oldText) writeFileAtomically(file, text);
+
+  const unwrittenLines = unwrittenPorts.map(place => `${place}: write these yourself, its entry is shared with others`);
+  const resultLine =
+    text === oldText ? `${file} did not change.` : `${file} changed. Now run ${quoteCommand('compile')}.`;
+  return [...describePorts(newPorts), ...unwrittenLines, resultLine];
 }

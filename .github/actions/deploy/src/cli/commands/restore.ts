@@ -58,22 +58,29 @@ interface RestoreOptions extends TerminalOptions {
 /** Restores the table or database that `what` names. If `what` is not given, lists the contents of the backups. */
 async function restoreWhat(what: string | undefined, options: RestoreOptions): Promise<number> {
   if (options.metadata === true && what !== undefined)
-    throw misused('The metadata is of the whole cluster.', `Leave out ${what}.`);
+    throw usageError('The metadata is of the whole cluster.', `Leave out ${what}.`);
   if (options.metadata === true) return runClusterCommandInTerminal('restore', { ...options, task: 'metadata' });
+
   if (options.swap === true && what === undefined)
-    throw misused('A swap needs the name of the table that it replaces.', spellCommand('restore sales.orders --swap'));
+    throw usageError(
+      'A swap needs the name of the table that it replaces.',
+      spellCommand('restore sales.orders --swap'),
+    );
   if (what !== undefined) return options.swap === true ? swap(what, options) : restoreData(what, options);
-  const found = await listBackups(await runInputFromCliOptions('restore', options), process.env);
-  printLine(options.json === true ? JSON.stringify(found, null, 2) : backupContentsText(found, options.from ?? ''));
+
+  const backups = await listBackups(await runInputFromCliOptions('restore', options), process.env);
+  printLine(options.json === true ? JSON.stringify(backups, null, 2) : backupContentsText(backups, options.from ?? ''));
   return 0;
 }
 
 async function restoreData(what: string, options: RestoreOptions): Promise<number> {
   const report = await confirmAndRun('restore', { ...options, what });
+
   // Offer to swap the restored copy with the existing table only interactively. `--yes` covers just the restore, which
   // replaces nothing; a swap needs its own confirmation that names the table.
-  const isAsked = canPromptUser() && options.yes !== true && options.json !== true;
-  if (report.beside === undefined || !isAsked) return exitCodeOfReport(report);
+  const mayOfferSwap = canPromptUser() && options.yes !== true && options.json !== true;
+  if (report.beside === undefined || !mayOfferSwap) return exitCodeOfReport(report);
+
   // Declining the swap does not fail the command, because the restore itself has succeeded.
   return (await swap(report.beside, options)) === 1 ? 1 : exitCodeOfReport(report);
 }
@@ -81,4 +88,4 @@ async function restoreData(what: string, options: RestoreOptions): Promise<numbe
 const swap = (what: string, options: RestoreOptions): Promise<number> =>
   runClusterCommandInTerminal('restore', { ...options, what, task: 'swap' });
 
-const misused = (message: string, hint: string): DeployError => new DeployError({ code: 'E_INPUT', message, hint });
+const usageError = (message: string, hint: string): DeployError => new DeployError({ code: 'E_INPUT', message, hint });

@@ -50,20 +50,25 @@ async function reviewInTerminal({ base, cluster, generated, knownHosts, json }: 
   // Another folder, named with --generated, may belong to another cluster file.
   const isOwnFolder = resolve(generated) === resolve(dirname(cluster), 'generated');
   const commit = stdout.trim() || base;
-  const { found, isStale, forgery } = await reviewChangesSinceCommit(commit, {
+  const {
+    found: review,
+    isStale,
+    forgery,
+  } = await reviewChangesSinceCommit(commit, {
     ...(isOwnFolder && { clusterFile: cluster }),
     generatedFolder: generated,
     knownHostsFile: knownHosts,
   });
+
   const isDuringUpdate = process.env[DURING_UPDATE_VARIABLE] !== undefined;
   const privileged = isDuringUpdate ? NO_PRIVILEGED_CHANGES : await findPrivilegedChanges(commit, null, process.env);
 
   process.stdout.write(
     json === true
-      ? reviewJson(found, { base: commit, isStale: isStale || forgery !== null, privileged })
-      : privilegedChangesText(privileged) + renderReviewSummaryScreen(found, terminalColour()),
+      ? reviewJson(review, { base: commit, isStale: isStale || forgery !== null, privileged })
+      : privilegedChangesText(privileged) + renderReviewSummaryScreen(review, terminalColour()),
   );
   if (forgery !== null) printNotice(problemText(forgery));
   else if (isStale) printNotice(`${generated}/ is not up to date with ${cluster}: run ${quoteCommand('compile')}.`);
-  return exitCodeOfOutcome(outcomeOfReview(found));
+  return exitCodeOfOutcome(outcomeOfReview(review));
 }

@@ -52,7 +52,7 @@ export const SQL_COMMAND: CommandDefinition = {
   run: sql,
 };
 
-/** Keeps a statement that begins with a comment from being read as an option, by a blank before it. */
+/** Keeps a statement that begins with a comment from being read as an option, by a space before it. */
 function takingCommentsForStatements(command: Command): Command {
   const parseOptions = command.parseOptions.bind(command);
   command.parseOptions = words => parseOptions(words.map(word => (/^--(\s|.*[\r\n])/.test(word) ? ` ${word}` : word)));
@@ -67,7 +67,7 @@ interface SqlOptions extends ClusterAccessOptions {
 const ELECTION_TIMEOUT_MS = 30_000;
 
 /** The connection and login timeout with `--address`, where no cluster.yaml provides one. */
-const LIMIT_MS = 10_000;
+const ADDRESS_TIMEOUT_MS = 10_000;
 
 /**
  * Runs SQL statements on the leader FE. They come from the command line or else from standard input. If that is a
@@ -78,15 +78,16 @@ const LIMIT_MS = 10_000;
 async function sql(words: readonly string[], options: SqlOptions): Promise<number> {
   const isPrompt = words.length === 0 && process.stdin.isTTY === true;
   const script = isPrompt ? [] : parseSqlScript(words.length > 0 ? words.join(' ') : await buffer(process.stdin));
-  const site = await siteOf(options);
+
+  const target = await findSqlTarget(options);
   try {
     const session = await withPasswordPrompt(
-      { user: options.user ?? site.user, host: site.displayName },
+      { user: options.user ?? target.user, host: target.displayName },
       async account => {
         const opened = new LeaderSession({
           ...account,
-          frontends: site.frontends,
-          timeoutMs: site.timeoutMs,
+          frontends: target.frontends,
+          timeoutMs: target.timeoutMs,
           electionWaitMs: ELECTION_TIMEOUT_MS,
           acceptsNonLeader: isPrompt,
           printNotice,
@@ -94,33 +95,40 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
         await opened.connect();
         return opened;
       },
-      site.passwordEnvName,
+      target.passwordEnvName,
     );
+
     try {
-      if (isPrompt) return await runSqlPrompt(session, site.displayName);
-      return await runAll(session, script, options);
+      if (isPrompt) return await runSqlPrompt(session, target.displayName);
+      return await runScript(session, script, options);
     } finally {
       session.close();
     }
   } finally {
-    site.connections?.close();
+    target.connections?.close();
   }
 }
 
-async function runAll(session: LeaderSession, all: readonly UserSqlStatement[], { json }: SqlOptions): Promise<number> {
-  const form = json === true ? 'json' : process.stdout.isTTY ? 'table' : 'tabs';
+async function runScript(
+  session: LeaderSession,
+  statements: readonly UserSqlStatement[],
+  { json }: SqlOptions,
+): Promise<number> {
+  const plainFormat = process.stdout.isTTY ? 'table' : 'tabs';
+  const format = json === true ? 'json' : plainFormat;
   // Stop when the reader closes the pipe (`| head`).
-  const left = new AbortController();
-  process.stdout.once('close', () => left.abort());
-  for (const [index, statement] of all.entries()) {
-    if (left.signal.aborted) break;
+  const pipeClosed = new AbortController();
+  process.stdout.once('close', () => pipeClosed.abort());
+
+  for (const [index, statement] of statements.entries()) {
+    if (pipeClosed.signal.aborted) break;
     try {
-      await runAndPrintStatement(session, statement, form, left.signal);
+      await runAndPrintStatement(session, statement, format, pipeClosed.signal);
     } catch (error) {
       process.stderr.write(sqlErrorText(error));
-      if (all.length > 1 || statement.line > 1)
+      if (statements.length > 1 || statement.line > 1)
         printNotice(
-          `Stopped at statement ${index + 1} of ${all.length}, which begins in line ${statement.line} of the script.`,
+          `Stopped at statement ${index + 1} of ${statements.length}, which begins in line ${statement.line} of the script.`,
         );
       return 1;
     }
@@ -138,13 +146,13 @@ interface SqlTarget {
   readonly connections: ConnectionPool | null;
 }
 
-async function siteOf(options: SqlOptions): Promise<SqlTarget> {
+async function findSqlTarget(options: SqlOptions): Promise<SqlTarget> {
   if (options.address !== undefined) {
     const { host, query_port } = parseFeAddress(options.address);
     const routeTo: FeAddressesAndConnector['routeTo'] = async address => ({
       address,
       clock_skew_ms: 0,
-      forward: (name, port) => dialTcp(name, port, LIMIT_MS),
+      forward: (name, port) => dialTcp(name, port, ADDRESS_TIMEOUT_MS),
     });
     const frontends = { addresses: [host], query_port, routeTo };
     return {
@@ -152,10 +160,11 @@ async function siteOf(options: SqlOptions): Promise<SqlTarget> {
       frontends,
       user: ROOT_USER,
       passwordEnvName: undefined,
-      timeoutMs: LIMIT_MS,
+      timeoutMs: ADDRESS_TIMEOUT_MS,
       connections: null,
     };
   }
+
   const { cluster } = await readDesiredState(options.generated);
   const { timeouts, user = ROOT_USER, password_env } = cluster;
   const connections = await openSshPoolWithUserKeys(options, cluster);
@@ -169,25 +178,26 @@ async function siteOf(options: SqlOptions): Promise<SqlTarget> {
   };
 }
 
-/** The replacement character, which a decoder writes for invalid bytes. */
-const LOST = '\ufffd';
+/** A decoder writes this in place of invalid bytes. */
+const REPLACEMENT_CHARACTER = '\ufffd';
 
 /**
  * Splits a SQL script into statements, and validates all of it before any is sent. The last one needs no semicolon.
  * @param script the bytes of standard input, or the text from the command line
  * @returns the statements before the first `exit`
  * @throws DeployError E_SQL_SCRIPT if the text cannot be decoded, has a character that only looks like a semicolon or a
- *   blank, or if a quote, a comment or a `$$` body is not closed
+ *   space, or if a quote, a comment or a `$$` body is not closed
  */
 export function parseSqlScript(script: Uint8Array | string): readonly UserSqlStatement[] {
-  const text = `${typeof script === 'string' ? checkedWords(script) : decoded(script)}\n;`;
+  const text = `${typeof script === 'string' ? checkedWords(script) : decodeScript(script)}\n;`;
   const { statements, unfinishedText } = splitStatements(text);
-  const end = statements.findIndex(isExit);
-  if (end >= 0 || unfinishedText === '')
-    return checkedCharacters(end < 0 ? statements : statements.slice(0, end), text);
+  const exitIndex = statements.findIndex(isExit);
+  if (exitIndex >= 0 || unfinishedText === '')
+    return checkedCharacters(exitIndex < 0 ? statements : statements.slice(0, exitIndex), text);
+
   const { openingDelimiter, index } = findUnclosedQuoteOrComment(unfinishedText);
   const line = lineNumberAt(text, text.length - unfinishedText.length + index);
-  throw refused(
+  throw scriptError(
     `The ${openingDelimiter} in line ${line} is never closed.`,
     'Close it, or look for one too many above it.',
   );
@@ -206,39 +216,41 @@ const FALSE_SEPARATORS = /[；\u200b\u2060\ufeff]|(?![ \u3000])\p{Zs}/u;
 
 function checkedCharacters(statements: readonly UserSqlStatement[], text: string): readonly UserSqlStatement[] {
   const isSent = statements.some(({ sql }) => findBareCharacter(sql, FALSE_SEPARATORS) !== null);
-  const found = isSent ? findBareCharacter(text, FALSE_SEPARATORS) : null;
-  if (found === null) return statements;
-  const { name, asciiReplacement: meant } = describeCharacter(found.character);
-  const column = found.index - text.lastIndexOf('\n', found.index);
-  throw refused(
-    `Line ${lineNumberAt(text, found.index)} has ${name} in column ${column}.`,
-    meant === '' ? 'Delete it.' : `Type ${meant === ' ' ? 'an ordinary space' : `\`${meant}\``} in its place.`,
+  const separator = isSent ? findBareCharacter(text, FALSE_SEPARATORS) : null;
+  if (separator === null) return statements;
+
+  const { name, asciiReplacement } = describeCharacter(separator.character);
+  const column = separator.index - text.lastIndexOf('\n', separator.index);
+  const replacementText = asciiReplacement === ' ' ? 'an ordinary space' : `\`${asciiReplacement}\``;
+  throw scriptError(
+    `Line ${lineNumberAt(text, separator.index)} has ${name} in column ${column}.`,
+    asciiReplacement === '' ? 'Delete it.' : `Type ${replacementText} in its place.`,
   );
 }
 
 /** Rejects a command line that is not UTF-8. Node has already decoded it, so look for the replacement character. */
 function checkedWords(words: string): string {
-  if (!words.includes(LOST)) return words;
-  throw refused(
+  if (!words.includes(REPLACEMENT_CHARACTER)) return words;
+  throw scriptError(
     'The statement on the command line is not UTF-8.',
     'Set the terminal to UTF-8, or give the statement as standard input.',
   );
 }
 
-function decoded(bytes: Uint8Array): string {
+function decodeScript(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     const text = new TextDecoder(encoding).decode(bytes);
-    throw refused(
-      `Line ${lineNumberAt(text, text.indexOf(LOST))} of the script is not ${encoding.toUpperCase()}.`,
+    throw scriptError(
+      `Line ${lineNumberAt(text, text.indexOf(REPLACEMENT_CHARACTER))} of the script is not ${encoding.toUpperCase()}.`,
       'Convert the script to UTF-8, for example with `iconv -f GBK -t UTF-8`.',
     );
   }
 }
 
-const refused = (message: string, hint: string): DeployError =>
+const scriptError = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_SQL_SCRIPT', message: `${message} Nothing was sent.`, hint });
 
 /** How query results are printed: `table` is for people, `tabs` and `json` are for programs. */
@@ -258,53 +270,75 @@ const BATCH_ROWS = 1000;
 async function runAndPrintStatement(
   session: LeaderSession,
   statement: UserSqlStatement,
-  form: SqlOutputFormat,
+  format: SqlOutputFormat,
   signal?: AbortSignal,
 ): Promise<void> {
-  const begun = performance.now();
+  const startedAtMs = performance.now();
   const { columns, affectedRows, rows } = await session.run(statement.sql);
-  const took = () => `(${((performance.now() - begun) / 1000).toFixed(2)} s)\n`;
-  if (columns === null)
-    return form === 'table' ? print(`OK, ${plural(affectedRows, 'row')} changed ${took()}`) : undefined;
-  const all = rows[Symbol.asyncIterator]();
-  const some = () => nextRows(all, signal);
-  if (form === 'tabs') {
-    await print(tabSeparatedLine(columns));
-    for (let part = await some(); part.length > 0; part = await some())
-      await print(part.map(tabSeparatedLine).join(''));
-  } else if (form === 'json') {
-    const object = jsonRowFormatter(columns);
-    let before = '[';
-    for (let part = await some(); part.length > 0; part = await some()) {
-      await print(`${before}\n${part.map(object).join(',\n')}`);
-      before = ',';
-    }
-    await print(before === '[' ? '[]\n' : '\n]\n');
-  } else {
-    let part = await some();
-    const isAll = part.length < BATCH_ROWS;
-    const room = process.stdout.columns || 80;
-    const table = statement.hasVerticalOutput
-      ? verticalTable(columns)
-      : resultTable(columns, part, { hasAllRows: isAll, terminalWidth: room });
-    let count = 0;
-    await print(part.length === 0 ? '' : table.headerText);
-    for (; part.length > 0; part = part.length < BATCH_ROWS ? [] : await some()) {
-      await print(table.formatRows(part));
-      count += part.length;
-    }
-    await print(`${count === 0 ? '' : table.footerText}${plural(count, 'row')} ${took()}`);
+  const durationText = () => `(${((performance.now() - startedAtMs) / 1000).toFixed(2)} s)\n`;
+  if (columns === null) {
+    if (format === 'table') await print(`OK, ${plural(affectedRows, 'row')} changed ${durationText()}`);
+    return;
+  }
+
+  const iterator = rows[Symbol.asyncIterator]();
+  const result = { columns, nextBatch: () => nextRows(iterator, signal) };
+  if (format === 'tabs') return printTabSeparated(result);
+  if (format === 'json') return printJsonArray(result);
+  return printTable(result, statement, durationText);
+}
+
+interface ResultInBatches {
+  readonly columns: readonly string[];
+  /** Returns up to `BATCH_ROWS` rows; [] at the end. */
+  readonly nextBatch: () => Promise<Row[]>;
+}
+
+async function printTabSeparated({ columns, nextBatch }: ResultInBatches): Promise<void> {
+  await print(tabSeparatedLine(columns));
+  for (let batch = await nextBatch(); batch.length > 0; batch = await nextBatch()) {
+    await print(batch.map(tabSeparatedLine).join(''));
   }
 }
 
+async function printJsonArray({ columns, nextBatch }: ResultInBatches): Promise<void> {
+  const formatRow = jsonRowFormatter(columns);
+
+  let hasRows = false;
+  for (let batch = await nextBatch(); batch.length > 0; batch = await nextBatch()) {
+    await print(`${hasRows ? ',' : '['}\n${batch.map(formatRow).join(',\n')}`);
+    hasRows = true;
+  }
+  await print(hasRows ? '\n]\n' : '[]\n');
+}
+
+async function printTable(
+  { columns, nextBatch }: ResultInBatches,
+  { hasVerticalOutput }: UserSqlStatement,
+  durationText: () => string,
+): Promise<void> {
+  let batch = await nextBatch();
+  const layout = { hasAllRows: batch.length < BATCH_ROWS, terminalWidth: process.stdout.columns || 80 };
+  const table = hasVerticalOutput ? verticalTable(columns) : resultTable(columns, batch, layout);
+  await print(batch.length === 0 ? '' : table.headerText);
+
+  let rowCount = 0;
+  while (batch.length > 0) {
+    await print(table.formatRows(batch));
+    rowCount += batch.length;
+    batch = batch.length < BATCH_ROWS ? [] : await nextBatch();
+  }
+  await print(`${rowCount === 0 ? '' : table.footerText}${plural(rowCount, 'row')} ${durationText()}`);
+}
+
 async function nextRows(rows: Rows, signal: AbortSignal | undefined): Promise<Row[]> {
-  const part: Row[] = [];
-  while (part.length < BATCH_ROWS) {
+  const batch: Row[] = [];
+  while (batch.length < BATCH_ROWS) {
     const next = signal?.aborted === true ? await rows.return?.() : await rows.next();
     if (next === undefined || next.done === true) break;
-    part.push(next.value);
+    batch.push(next.value);
   }
-  return part;
+  return batch;
 }
 
 const print = async (text: string): Promise<void> => writeWithBackpressure(process.stdout, text);
@@ -322,66 +356,83 @@ Ctrl-C cancels a statement, Ctrl-D leaves, and arrow up brings statements back.
 `;
 
 /** How many statements the arrow keys can recall. */
-const HISTORY = 1000;
+const HISTORY_SIZE = 1000;
+
+const ASKS_FOR_HELP = /^\s*(help|\\h|\?)\s*;?\s*$/i;
+
+/** Runs a statement that was typed at the prompt, and prints its result or its error. `signal` cancels it. */
+async function runTypedStatement(
+  session: LeaderSession,
+  statement: UserSqlStatement,
+  signal: AbortSignal,
+): Promise<void> {
+  const done = runAndPrintStatement(session, statement, 'table', signal).catch(error => {
+    // After Ctrl-C, a DeployError only means that the session was closed because StarRocks ignored the cancel.
+    const isCancelled = signal.aborted && error instanceof DeployError;
+    process.stdout.write(isCancelled ? 'Cancelled.\n' : sqlErrorText(error));
+  });
+  let cancelling: Promise<void> | undefined;
+  signal.addEventListener('abort', () => {
+    cancelling = session.cancel(done);
+  });
+
+  await done;
+  // Wait for the cancellation, or it could hit the next statement.
+  await cancelling;
+}
 
 /** Lets a person type statements until Ctrl-D. @returns the exit code */
 function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
   process.stdout.write(`Connected to ${session.address} as ${session.user}.\n${HELP}`);
-  const terminal = { input: process.stdin, output: process.stdout, terminal: true, historySize: HISTORY };
+  const terminal = { input: process.stdin, output: process.stdout, terminal: true, historySize: HISTORY_SIZE };
   const reader = createInterface(terminal);
-  const memory = new StatementHistory(reader);
+  const history = new StatementHistory(reader);
   /** Input since the last statement. */
   let typed = '';
   let running: AbortController | null = null;
   let isOver = false;
   let work = Promise.resolve();
 
-  const ready = () => {
+  const showPrompt = () => {
     if (isOver) return;
     reader.setPrompt(typed === '' ? `${name}> ` : `${' '.repeat(Math.max(0, name.length - 1))}-> `);
     reader.prompt();
   };
-  const take = async (line: string): Promise<void> => {
+  const takeLine = async (line: string): Promise<void> => {
     if (typed === '' && EXIT.test(line)) return reader.close();
-    if (typed === '' && /^\s*(help|\\h|\?)\s*;?\s*$/i.test(line)) process.stdout.write(HELP);
-    else {
-      const { statements, unfinishedText } = splitStatements(`${typed}${line}\n`);
-      typed = unfinishedText;
-      if (unfinishedText === '') memory.join();
-      for (const statement of statements) {
-        const cancelled = new AbortController();
-        let cancelling: Promise<void> | undefined;
-        running = cancelled;
-        const done = runAndPrintStatement(session, statement, 'table', cancelled.signal).catch(error => {
-          // After Ctrl-C, a DeployError only means that the session was closed because StarRocks ignored the cancel.
-          const isCut = cancelled.signal.aborted && error instanceof DeployError;
-          process.stdout.write(isCut ? 'Cancelled.\n' : sqlErrorText(error));
-        });
-        cancelled.signal.addEventListener('abort', () => {
-          cancelling = session.cancel(done);
-        });
-        await done;
-        // Wait for the cancellation, or it could hit the next statement.
-        await cancelling;
-        running = null;
-        if (cancelled.signal.aborted) break;
-      }
+    if (typed === '' && ASKS_FOR_HELP.test(line)) {
+      process.stdout.write(HELP);
+      return showPrompt();
     }
-    ready();
+
+    const { statements, unfinishedText } = splitStatements(`${typed}${line}\n`);
+    typed = unfinishedText;
+    if (unfinishedText === '') history.join();
+
+    for (const statement of statements) {
+      running = new AbortController();
+      const { signal } = running;
+      await runTypedStatement(session, statement, signal);
+      running = null;
+      if (signal.aborted) break;
+    }
+    showPrompt();
   };
+
   reader.on('line', line => {
-    work = work.then(() => take(line));
+    work = work.then(() => takeLine(line));
   });
   reader.on('SIGINT', () => {
     process.stdout.write('^C\n');
     if (running !== null) return running.abort();
     typed = '';
-    memory.join();
+    history.join();
     // Reset the input but leave its text on the screen, as a shell does. readline has no call for that.
     Object.assign(reader, { line: '', cursor: 0 });
-    ready();
+    showPrompt();
   });
-  ready();
+
+  showPrompt();
   return new Promise((resolve, reject) => {
     reader.once('close', () => {
       isOver = true;
@@ -403,7 +454,7 @@ class StatementHistory {
     reader.on('history', list => {
       this.#readlineHistory = list;
       this.#pendingLines.unshift(list[0] ?? '');
-      this.#show();
+      this.#updateReadline();
     });
   }
 
@@ -411,18 +462,15 @@ class StatementHistory {
   join(): void {
     // Keep the lines apart if they hold a comment or a `$$` body. Joined into one line, the comment would swallow the
     // rest of the statement, and the body would lose its line breaks.
-    const isOne = !this.#pendingLines.some(line => /--|#|\$\$/.test(line));
-    const fresh = isOne ? [this.#pendingLines.toReversed().join(' ')] : this.#pendingLines;
-    this.#statements = [...fresh.filter(text => text !== '' && text !== this.#statements[0]), ...this.#statements];
+    const canJoin = !this.#pendingLines.some(line => /--|#|\$\$/.test(line));
+    const entries = canJoin ? [this.#pendingLines.toReversed().join(' ')] : this.#pendingLines;
+    this.#statements = [...entries.filter(text => text !== '' && text !== this.#statements[0]), ...this.#statements];
     this.#pendingLines = [];
-    this.#show();
+    this.#updateReadline();
   }
 
-  #show(): void {
-    this.#readlineHistory.splice(
-      0,
-      this.#readlineHistory.length,
-      ...[...this.#pendingLines, ...this.#statements].slice(0, HISTORY),
-    );
+  #updateReadline(): void {
+    const entries = [...this.#pendingLines, ...this.#statements].slice(0, HISTORY_SIZE);
+    this.#readlineHistory.splice(0, this.#readlineHistory.length, ...entries);
   }
 }

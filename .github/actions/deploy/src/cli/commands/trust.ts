@@ -54,31 +54,40 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
   const { freshFor } = options;
   if (freshFor !== undefined && existsSync(freshFor)) await assertGeneratedIsFresh(freshFor, options.generated);
   const { cluster } = await readDesiredState(options.generated);
+
   const knownBefore = await readKnownHosts(options.knownHosts);
-  const direct = serversWithUnknownHostKey(cluster, knownBefore).filter(
+  const directServers = serversWithUnknownHostKey(cluster, knownBefore).filter(
     ({ hostBehindBastion }) => hostBehindBastion === null,
   );
   const trusted = fingerprintsOfMachines(cluster, knownBefore);
-  const first = await learn(direct, { ...options, trusted }, place => fetchHostKeyAsUser(place, cluster.timeouts.ssh));
+  const directResult = await collectHostKeys(directServers, { ...options, trusted }, place =>
+    fetchHostKeyAsUser(place, cluster.timeouts.ssh),
+  );
+
   // Machines behind a bastion can be asked only after the bastion's own key is known.
   const known = await readKnownHosts(options.knownHosts);
-  const behind = serversWithUnknownHostKey(cluster, known).filter(place => place.hostBehindBastion !== null);
-  if (direct.length + behind.length === 0) {
+  const serversBehindBastion = serversWithUnknownHostKey(cluster, known).filter(
+    place => place.hostBehindBastion !== null,
+  );
+  if (directServers.length + serversBehindBastion.length === 0) {
     warnOfSharedHostKeys(trusted);
     process.stdout.write(
       'Every machine has a host key already, in cluster.yaml or in the known_hosts file. To replace one, delete it there.\n',
     );
     return 0;
   }
-  if (first === 'refused') return 1;
-  if (behind.length > 0 && first === 'only shown') {
+
+  if (directResult === 'refused') return 1;
+  if (serversBehindBastion.length > 0 && directResult === 'only shown') {
     process.stdout.write(
-      `Not asked yet, because they are behind a bastion: ${behind.map(knownHostsName).join(', ')}.\n`,
+      `Not asked yet, because they are behind a bastion: ${serversBehindBastion.map(knownHostsName).join(', ')}.\n`,
     );
     return 1;
   }
-  const second = await learnBehind(behind, options, cluster, known);
-  return [first, second].some(one => one === 'incomplete' || one === 'refused') ? 1 : 0;
+
+  const bastionResult = await collectHostKeysBehindBastions(serversBehindBastion, options, cluster, known);
+  const hasFailed = [directResult, bastionResult].some(result => result === 'incomplete' || result === 'refused');
+  return hasFailed ? 1 : 0;
 }
 
 const fingerprintsOfMachines = ({ hosts }: Pick<ClusterJson, 'hosts'>, known: KnownHosts): ServerFingerprint[] =>
@@ -93,15 +102,16 @@ const fingerprintsOfMachines = ({ hosts }: Pick<ClusterJson, 'hosts'>, known: Kn
  * The result of collecting host keys. `only shown`: nobody was there to confirm them. `refused`: the user said no.
  * `incomplete`: some machine did not send its key.
  */
-type Learnt = 'written' | 'only shown' | 'refused' | 'incomplete';
+type CollectionResult = 'written' | 'only shown' | 'refused' | 'incomplete';
 
-async function learnBehind(
-  behind: readonly SshServer[],
+async function collectHostKeysBehindBastions(
+  serversBehindBastion: readonly SshServer[],
   options: TrustOptions,
   { cluster, hosts, timeouts }: ClusterJson,
   knownHosts: KnownHosts,
-): Promise<Learnt> {
-  if (behind.length === 0) return 'written';
+): Promise<CollectionResult> {
+  if (serversBehindBastion.length === 0) return 'written';
+
   const pool = new ConnectionPool({
     credentials: await loadUserSshKeys(options.identity, cluster),
     knownHosts,
@@ -110,36 +120,42 @@ async function learnBehind(
     limitSeconds: timeouts.ssh,
   });
   try {
-    return await learn(behind, { ...options, trusted: fingerprintsOfMachines({ hosts }, knownHosts) }, async place => {
-      const { address, ssh } = place.hostBehindBastion as CompiledHost;
-      const tunnel = (host: string, port: number) => pool.tunnelTo({ ...ssh, address, host, port });
-      const { route = [], ...key } = await fetchHostKeyAsUser(place, timeouts.ssh, tunnel);
-      return { ...key, route: [`the bastion ${ssh.bastion?.host}`, ...route] };
-    });
+    return await collectHostKeys(
+      serversBehindBastion,
+      { ...options, trusted: fingerprintsOfMachines({ hosts }, knownHosts) },
+      async place => {
+        const { address, ssh } = place.hostBehindBastion as CompiledHost;
+        const tunnel = (host: string, port: number) => pool.tunnelTo({ ...ssh, address, host, port });
+        const { route = [], ...key } = await fetchHostKeyAsUser(place, timeouts.ssh, tunnel);
+        return { ...key, route: [`the bastion ${ssh.bastion?.host}`, ...route] };
+      },
+    );
   } finally {
     pool.close();
   }
 }
 
-const WHY_NOT = {
+const WHY_NOT_WRITTEN = {
   'only shown': () => `: compare the fingerprints, then run ${quoteCommand('trust --yes')}.`,
   refused: () => `, because the answer was not "yes". Run ${quoteCommand('trust')} again.`,
 };
 
-async function learn(
-  asked: readonly SshServer[],
+async function collectHostKeys(
+  servers: readonly SshServer[],
   options: TrustOptions & { readonly trusted: readonly ServerFingerprint[] },
   fetch: (place: SshServer) => Promise<FetchedHostKey>,
-): Promise<Learnt> {
-  if (asked.length === 0) return 'written';
-  const { keys, confirmation, hasAllKeys } = await scanAndConfirmHostKeys(asked, fetch, options);
-  const complete = hasAllKeys ? 'written' : 'incomplete';
-  if (keys.length === 0) return complete;
+): Promise<CollectionResult> {
+  if (servers.length === 0) return 'written';
+
+  const { keys, confirmation, hasAllKeys } = await scanAndConfirmHostKeys(servers, fetch, options);
+  const scanResult = hasAllKeys ? 'written' : 'incomplete';
+  if (keys.length === 0) return scanResult;
   if (confirmation !== 'yes') {
-    process.stdout.write(`Nothing was written${WHY_NOT[confirmation]()}\n`);
-    return hasAllKeys ? confirmation : complete;
+    process.stdout.write(`Nothing was written${WHY_NOT_WRITTEN[confirmation]()}\n`);
+    return hasAllKeys ? confirmation : scanResult;
   }
+
   await addHostKeys(options.knownHosts, keys);
   process.stdout.write(`${keys.length} written to ${options.knownHosts}. Commit it.\n`);
-  return complete;
+  return scanResult;
 }

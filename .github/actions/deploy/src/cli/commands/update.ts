@@ -53,6 +53,7 @@ interface UpdateOptions {
 function updateAtTop(source: string, options: UpdateOptions): Promise<number> {
   const top = enclosingClusterFolder('.')?.repositoryRoot;
   if (top === undefined) return update(source, options);
+
   const fromTop = existsSync(source) ? resolve(source) : source;
   process.chdir(top);
   return update(fromTop, options);
@@ -61,25 +62,27 @@ function updateAtTop(source: string, options: UpdateOptions): Promise<number> {
 /** Brings a newer release of this program into the repository, and shows which nodes a deploy of it would restart. */
 async function update(source: string, options: UpdateOptions): Promise<number> {
   const input = { repositoryFolder: '.', source, sha256: options.sha256 ?? null, mayWriteWorkflows: true };
-  const found = await prepareUpdate(input, process.env);
-  if (found === null) {
+  const prepared = await prepareUpdate(input, process.env);
+  if (prepared === null) {
     printLine('This repository already has the newest version.');
     if (source !== '' && options.dryRun !== true) rememberFirstSource(source);
     return 0;
   }
+
   try {
     // No other command needs the Markdown parser.
     const { updateOverview } = await import('../update-overview.ts');
-    printLine(updateOverview(found, options.dryRun === true ? 'all changes' : 'warnings'));
+    printLine(updateOverview(prepared, options.dryRun === true ? 'all changes' : 'warnings'));
     if (options.dryRun === true) return 2;
     if (!(await confirmFileWrites(options, 'Update?'))) return 1;
-    printLine(`\n${(await found.apply()).trimEnd()}\n`);
+
+    printLine(`\n${(await prepared.apply()).trimEnd()}\n`);
     const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
     printLine(output);
     printLine('\nNothing is deployed yet. Look at `git diff`, and commit it.');
     return isDeployRefused ? 1 : 0;
   } finally {
-    found.close();
+    prepared.close();
   }
 }
 
