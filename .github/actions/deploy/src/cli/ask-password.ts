@@ -19,7 +19,7 @@ export type TestLoginWithPassword = (password: string | null) => Promise<Verdict
 const TRIES = 3;
 
 /** The passwords typed so far, keyed by each cluster's generated/ folder, so that the user is asked only once. */
-const typed = new Map<string, string>();
+const typedPasswords = new Map<string, string>();
 
 type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'> & { readonly cluster?: string };
 
@@ -33,28 +33,34 @@ export async function askStarRocksPassword(
   options: Options,
   attempt?: TestLoginWithPassword,
 ): Promise<string | null> {
-  const known = typed.get(options.generated);
-  if (known !== undefined || !canPromptUser()) return known ?? null;
+  const typedEarlier = typedPasswords.get(options.generated);
+  if (typedEarlier !== undefined || !canPromptUser()) return typedEarlier ?? null;
+
   const { cluster } = (await readDeclaredState(options.cluster ?? null, options.generated)).desired;
   const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) return null;
+
   const variable = variableInUse(password_env, cluster, process.env);
   if (secretWithoutTrailingNewline(process.env[variable]) !== '') return null;
-  const verdictOn = attempt ?? (password => checkPassword(password, cluster, options));
+
+  const testLogin = attempt ?? (password => checkPassword(password, cluster, options));
   // Do not ask if a login without a password works: the StarRocks user has none yet.
-  if (VERB_DESCRIPTIONS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
+  if (VERB_DESCRIPTIONS[mode].setsPassword && (await testLogin(null)) === 'right') return null;
+
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
-  for (let left = TRIES; left > 0; left -= 1) {
+  for (let triesLeft = TRIES; triesLeft > 0; triesLeft -= 1) {
     const password = await promptForSecret(`${question}: `, variable);
     if (!password) return null;
-    const verdict = await verdictOn(password);
+
+    const verdict = await testLogin(password);
     // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
-    const sets = VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
-    if (verdict === 'wrong') process.stderr.write('StarRocks rejected this password.\n');
-    else if (sets && (await promptForSecret('Confirm the new password: ', variable)) !== password)
+    const maySetPassword = VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
+    if (verdict === 'wrong') {
+      process.stderr.write('StarRocks rejected this password.\n');
+    } else if (maySetPassword && (await promptForSecret('Confirm the new password: ', variable)) !== password) {
       process.stderr.write('The passwords do not match.\n');
-    else {
-      typed.set(options.generated, password);
+    } else {
+      typedPasswords.set(options.generated, password);
       return password;
     }
   }
@@ -66,15 +72,18 @@ export async function askNewPassword(generated: string, name: string | undefined
   const { cluster } = await readDesiredState(generated);
   const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) return null;
+
   const variable = variableInUse(name ?? newPasswordEnvName(password_env), cluster, process.env);
-  const known = typed.get(`${generated}\0new`);
-  if (secretWithoutTrailingNewline(process.env[variable]) !== '' || known !== undefined || !canPromptUser())
-    return known ?? null;
-  for (let left = TRIES; left > 0; left -= 1) {
+  const typedEarlier = typedPasswords.get(`${generated}\0new`);
+  const isInEnvironment = secretWithoutTrailingNewline(process.env[variable]) !== '';
+  if (isInEnvironment || typedEarlier !== undefined || !canPromptUser()) return typedEarlier ?? null;
+
+  for (let triesLeft = TRIES; triesLeft > 0; triesLeft -= 1) {
     const password = await promptForSecret(`New StarRocks password of ${user} on ${cluster.cluster}: `, variable);
     if (!password) return null;
+
     if ((await promptForSecret('Confirm the new password: ', variable)) === password) {
-      typed.set(`${generated}\0new`, password);
+      typedPasswords.set(`${generated}\0new`, password);
       return password;
     }
     process.stderr.write('The passwords do not match.\n');
@@ -85,12 +94,16 @@ export async function askNewPassword(generated: string, name: string | undefined
 async function checkPassword(password: string | null, cluster: ClusterJson, options: Options): Promise<Verdict> {
   const { user = ROOT_USER, timeouts, fe_ports } = cluster;
   const timeoutMs = timeouts.query * 1000;
-  const reach = await openSshPoolWithUserKeys(options, cluster);
+  const pool = await openSshPoolWithUserKeys(options, cluster);
+
   try {
-    for (const ask of await reachableFes(sshTunnelsToFrontends(cluster, reach))) {
+    for (const route of await reachableFes(sshTunnelsToFrontends(cluster, pool))) {
       try {
-        const { root_lacks_password } = await withStreamsToNodePort(ask, fe_ports.query_port, { timeoutMs }, connect =>
-          authenticateAtFe({ connect, user, password, timeoutMs }),
+        const { root_lacks_password } = await withStreamsToNodePort(
+          route,
+          fe_ports.query_port,
+          { timeoutMs },
+          connect => authenticateAtFe({ connect, user, password, timeoutMs }),
         );
         return root_lacks_password ? 'new' : 'right';
       } catch (error) {
@@ -102,6 +115,6 @@ async function checkPassword(password: string | null, cluster: ClusterJson, opti
     if (error instanceof DeployError) return 'unknown';
     throw error;
   } finally {
-    reach.close();
+    pool.close();
   }
 }

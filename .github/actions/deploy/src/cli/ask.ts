@@ -11,20 +11,20 @@ const isCiJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI'] ?? '')
 export const canPromptUser = (): boolean =>
   !isCiJob() && process.stdin.isTTY === true && (process.stderr.isTTY === true || process.stdout.isTTY === true);
 
-type Hide = () => () => void;
-let hide: Hide = () => () => undefined;
+type ProgressHider = () => () => void;
+let hideProgress: ProgressHider = () => () => undefined;
 
 /**
  * Registers the function that hides the progress display during a prompt. It returns a function that shows it again.
  */
-export function setProgressHiderForPrompts(of: Hide): void {
-  hide = of;
+export function setProgressHiderForPrompts(hider: ProgressHider): void {
+  hideProgress = hider;
 }
 
 /** Keeps the progress display away while `work` uses the terminal. */
 export function withProgressHidden<T>(work: () => Promise<T>): Promise<T> {
-  const show = hide();
-  return work().finally(show);
+  const showProgress = hideProgress();
+  return work().finally(showProgress);
 }
 
 /**
@@ -76,6 +76,7 @@ export async function confirmFileWrites(
   enter?: 'yes' | 'no',
 ): Promise<boolean> {
   if (yes === true || !canPromptUser() || (await askYesNo(question, enter))) return true;
+
   process.stderr.write('Nothing was written.\n');
   return false;
 }
@@ -97,35 +98,41 @@ async function readAnswer(
   { suggestedOption, output, echoStream, readlineHandlesKeys }: PromptSettings,
 ): Promise<string | null> {
   if (isUnattended || process.stdin.readableEnded) return null;
-  const show = hide();
+
+  const showProgress = hideProgress();
   const reader = createInterface({ input: process.stdin, output: echoStream, terminal: readlineHandlesKeys });
   const answered = new Promise<string | null>(resolve => {
     reader.once('line', resolve).once('close', () => resolve(null));
   });
   // Print the question only after echo is off, because a password manager types as soon as it sees the question.
   output.write(question);
-  let missing = 'The input ended before an answer.';
-  const giveUp = (why: string) => {
+
+  let whyUnanswered = 'The input ended before an answer.';
+  const giveUp = (reason: string) => {
     isUnattended = true;
-    missing = why;
+    whyUnanswered = reason;
     reader.close();
   };
   const timer = setTimeout(() => giveUp(`Nobody answered within ${LIMIT_MINUTES} minutes.`), LIMIT_MINUTES * 60_000);
   // Treat NUL as the end of input: a Ctrl-D that was typed before echo was switched off arrives as NUL.
-  const watch = (typed: Buffer | string) => void (typed.includes('\0') && giveUp(missing));
-  process.stdin.on('data', watch);
+  const watchForNul = (typed: Buffer | string) => void (typed.includes('\0') && giveUp(whyUnanswered));
+  process.stdin.on('data', watchForNul);
+
   // On Ctrl-C, readline would only close the question, so raise the signal again.
   reader.once('SIGINT', () => {
-    missing = '';
+    whyUnanswered = '';
     reader.close();
     process.kill(process.pid, 'SIGINT');
   });
+
   const line = await answered;
   clearTimeout(timer);
-  process.stdin.off('data', watch);
+  process.stdin.off('data', watchForNul);
   reader.close();
+
   if (line === null || readlineHandlesKeys) output.write('\n');
-  if (line === null && missing !== '') output.write(`${missing} Give ${suggestedOption} where nobody can answer.\n`);
-  show();
+  if (line === null && whyUnanswered !== '')
+    output.write(`${whyUnanswered} Give ${suggestedOption} where nobody can answer.\n`);
+  showProgress();
   return line;
 }

@@ -58,23 +58,26 @@ const LOGIN_SECONDS = 10;
  * @throws DeployError E_UNKNOWN_HOST, or the error from reading generated/ or from logging in to StarRocks
  */
 export async function findTargetMachines(options: ClusterAccessOptions): Promise<Targets> {
-  const wanted = parseHostsOption(options);
+  const chosenAddresses = parseHostsOption(options);
   if (options.address === undefined) {
     const desired = await readDesiredState(options.generated);
-    const machines = selectHostsByAddress(desired.cluster, wanted)
-      .filter(({ address, maintenance }) => !maintenance || wanted.includes(address))
+    const machines = selectHostsByAddress(desired.cluster, chosenAddresses)
+      .filter(({ address, maintenance }) => !maintenance || chosenAddresses.includes(address))
       .map(host => ({ host, sshTarget: { ...host.ssh, address: host.address } }));
     return { machines, desired };
   }
+
   const { sshUser: user, sshPort: port } = options;
-  const where = { ...parseFeAddress(options.address), user: options.user ?? 'root' };
-  const { frontends, backends, compute_nodes } = await withPasswordPrompt(where, access =>
+  const login = { ...parseFeAddress(options.address), user: options.user ?? 'root' };
+  const { frontends, backends, compute_nodes } = await withPasswordPrompt(login, access =>
     readClusterMembersFromFe(access),
   );
+
   const addresses = [...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host))];
-  rejectUnknownAddresses(addresses, wanted, 'in that cluster');
+  rejectUnknownAddresses(addresses, chosenAddresses, 'in that cluster');
+
   const machines = addresses
-    .filter(address => wanted.length === 0 || wanted.includes(address))
+    .filter(address => chosenAddresses.length === 0 || chosenAddresses.includes(address))
     .map(address => ({
       host: null,
       sshTarget: { address, host: address, port, user, sudo: false, bastion: null, host_key: null },
@@ -107,28 +110,26 @@ export const trustedHostKeys = ({ address, knownHosts }: KeyOptions): Promise<Kn
   address === undefined ? readKnownHosts(knownHosts) : readProjectAndUserKnownHosts(knownHosts);
 
 /** Reaches each FE through the SSH server of its machine. */
-export function sshTunnelsToFrontends(
-  { hosts, fe_ports }: ClusterJson,
-  reach: ConnectionPool,
-): FeAddressesAndConnector {
-  const frontends = new Map(
+export function sshTunnelsToFrontends({ hosts, fe_ports }: ClusterJson, pool: ConnectionPool): FeAddressesAndConnector {
+  const sshTargets = new Map(
     hosts.flatMap(({ address, ssh, fe, maintenance }) =>
       fe === null || maintenance ? [] : [[address, { ...ssh, address }] as const],
     ),
   );
   return {
-    addresses: [...frontends.keys()],
+    addresses: [...sshTargets.keys()],
     query_port: fe_ports.query_port,
     routeTo: async address => {
-      const access = frontends.get(address);
-      if (access === undefined) throw notDeclared(address);
-      const { forward } = await reach.connect(access);
+      const sshTarget = sshTargets.get(address);
+      if (sshTarget === undefined) throw undeclaredLeaderError(address);
+
+      const { forward } = await pool.connect(sshTarget);
       return { address, clock_skew_ms: 0, forward };
     },
   };
 }
 
-const notDeclared = (address: string): DeployError =>
+const undeclaredLeaderError = (address: string): DeployError =>
   new DeployError({
     code: 'E_UNKNOWN_HOST',
     message: `${address} leads, but cluster.yaml does not name it.`,
@@ -145,8 +146,11 @@ export function parseFeAddress(given: string): { readonly host: string; readonly
   const { host: written, port = QUERY_PORT } = splitPort(given.trim());
   const host = /^[A-Za-z0-9][\w.-]*$/.test(written) ? written : shortIpv6(written.replace(/^\[(.*)\]$/, '$1'));
   const query_port = Number(port);
+
   const isHost = host !== undefined && !looksLikeMistypedAddress(host);
-  if (isHost && query_port > 0 && query_port < 65_536) return { host, query_port };
+  const isPort = query_port > 0 && query_port < 65_536;
+  if (isHost && isPort) return { host, query_port };
+
   throw new DeployError({
     code: 'E_ADDRESS',
     message: `${JSON.stringify(given)} is not the address of an FE.`,
@@ -172,28 +176,29 @@ interface PasswordPromptSubject {
  * @throws DeployError E_SQL_LOGIN if nobody is there to ask, or the right password was not typed
  */
 export async function withPasswordPrompt<W extends PasswordPromptSubject, T>(
-  where: W,
+  login: W,
   work: (access: W & { readonly password: string | null }) => Promise<T>,
   variable = DEFAULT_PASSWORD_VARIABLE,
 ): Promise<T> {
   let password = secretWithoutTrailingNewline(process.env[variable]) || null;
-  for (let tried = 0; ; tried += 1) {
+  for (let promptCount = 0; ; promptCount += 1) {
     try {
-      return await work({ ...where, password });
+      return await work({ ...login, password });
     } catch (error) {
-      if (!isDenied(error)) throw error;
-      const question = `StarRocks password of ${where.user} on ${where.host}: `;
-      const typed = tried < TRIES && canPromptUser() ? await promptForSecret(question, variable) : null;
-      if (!typed) throw denied(error, variable);
+      if (!isAccessDenied(error)) throw error;
+
+      const question = `StarRocks password of ${login.user} on ${login.host}: `;
+      const typed = promptCount < TRIES && canPromptUser() ? await promptForSecret(question, variable) : null;
+      if (!typed) throw loginError(error, variable);
       password = typed;
     }
   }
 }
 
-const isDenied = (error: unknown): error is DeployError =>
+const isAccessDenied = (error: unknown): error is DeployError =>
   isPasswordError(error) || (error instanceof SqlFailure && error.kind === 'access-denied');
 
-const denied = ({ message }: DeployError, variable: string): DeployError =>
+const loginError = ({ message }: DeployError, variable: string): DeployError =>
   new DeployError({
     code: 'E_SQL_LOGIN',
     message,

@@ -30,14 +30,17 @@ import { withUsageHint } from './usage-error-hint.ts';
 export async function runCommandLine(): Promise<void> {
   tolerateClosedPipe();
   const program = programOf(COMMANDS);
+
   let versionCheck: Promise<void> | undefined;
   // A command may run once for each cluster. Its own hook comes after the program's, which chooses the cluster.
-  for (const command of program.commands)
+  for (const command of program.commands) {
     command.hook('preAction', () => {
       const definition = COMMANDS.find(({ name }) => name === command.name());
       versionCheck ??= definition && checkVersionForCommand(command, definition);
       return versionCheck;
     });
+  }
+
   // Alerts say `npm run repair -- VERB`, so people also type `starrocks-ha repair VERB`.
   const words = process.argv.slice(process.argv[2] === 'repair' ? 3 : 2);
   await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program, words)));
@@ -58,9 +61,11 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
         .description('the options of a command')
         .helpGroup(GROUP_HEADINGS.program),
     );
+
   for (const definition of definitions) addCommand(program, definition);
   addClusterNameOption(program);
   for (const command of program.commands) readOptionsByKind(command);
+
   return program;
 }
 
@@ -71,23 +76,26 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
 const SINGLE_CLUSTER_OPTIONS: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
 
 /** Maps the default of a file option, such as `cluster.yaml`, to the path of that file for the chosen cluster. */
-type Files = ReadonlyMap<unknown, string>;
+type ClusterFilePaths = ReadonlyMap<unknown, string>;
 
-const filesOf = (top: string, { clusterYamlPath, generatedFolder }: ClusterLocation): Files =>
+const filePathsOf = (top: string, { clusterYamlPath, generatedFolder }: ClusterLocation): ClusterFilePaths =>
   new Map([
     ['cluster.yaml', clusterYamlPath],
     ['generated', generatedFolder],
     [KNOWN_HOSTS_FILE, relative('.', resolve(top, KNOWN_HOSTS_FILE))],
   ]);
 
-const namesFiles = ({ defaultValue }: Option): boolean =>
+const namesClusterFiles = ({ defaultValue }: Option): boolean =>
   defaultValue === 'cluster.yaml' || defaultValue === 'generated';
 
-const namesCluster = (command: Command): boolean => command.options.some(namesFiles);
+const isAboutCluster = (command: Command): boolean => command.options.some(namesClusterFiles);
+
+const optionsTypedFor = (command: Command): Option[] =>
+  command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
 
 /** Adds `--cluster` and `--cluster-name` to each command that is about a cluster. */
 export function addClusterNameOption(program: Command): void {
-  for (const command of program.commands.filter(namesCluster)) {
+  for (const command of program.commands.filter(isAboutCluster)) {
     if (command.options.every(({ long }) => long !== '--cluster'))
       command.option('--cluster <name>', 'the name of a cluster');
     command.option('--cluster-name <name>', 'the cluster in clusters/NAME; default: the one in the current folder');
@@ -104,82 +112,106 @@ export async function runForClusters(
   definitions: readonly CommandDefinition[],
   words: readonly string[],
 ): Promise<number> {
-  const runs = { all: null as readonly Files[] | null, begun: 0, stopped: false };
-  const stop = (): void => {
-    runs.stopped = true;
+  const runs = { clusters: null as readonly ClusterFilePaths[] | null, startedCount: 0, isInterrupted: false };
+  const onInterrupt = (): void => {
+    runs.isInterrupted = true;
     // Exit on Ctrl-C, unless a run has registered its own SIGINT listener to shut down cleanly.
     if (process.listenerCount('SIGINT') === 1) process.exit(130);
   };
+
   program.hook('preAction', (_, command) => {
-    runs.all ??= chosenClusters(command, definitions.find(({ name }) => name === command.name())?.clusterSelection);
-    const files = runs.all[runs.begun++];
+    const definition = definitions.find(({ name }) => name === command.name());
+    runs.clusters ??= chosenClusters(command, definition?.clusterSelection);
+    const files = runs.clusters[runs.startedCount++];
     const clusterFile = files?.get('cluster.yaml');
     setClusterOfCommands(
       clusterFile === undefined ? typedFileOptions(program, command) : optionsThatNameCluster(clusterFile),
     );
     if (files === undefined) return;
-    if (runs.all.length > 1) {
-      if (runs.begun === 1) process.on('SIGINT', stop);
-      process.stdout.write(`${runs.begun === 1 ? '' : '\n'}=== ${files.get('cluster.yaml')} ===\n`);
+
+    if (runs.clusters.length > 1) {
+      const isFirst = runs.startedCount === 1;
+      if (isFirst) process.on('SIGINT', onInterrupt);
+      process.stdout.write(`${isFirst ? '' : '\n'}=== ${clusterFile} ===\n`);
     }
-    for (const option of command.options) {
-      const [name, value] = [option.attributeName(), files.get(option.defaultValue)];
-      if (value !== undefined && command.getOptionValueSource(name) === 'default')
-        command.setOptionValueWithSource(name, value, 'implied');
-    }
+    replaceDefaultPaths(command, files);
   });
-  const codes: number[] = [];
+
+  const exitCodes: number[] = [];
   do {
     await program.parseAsync([...words], { from: 'user' }).finally(() => setClusterOfCommands(null));
-    codes.push(Number(process.exitCode ?? 0));
-  } while (runs.begun < (runs.all?.length ?? 0) && !runs.stopped);
-  process.removeListener('SIGINT', stop);
-  return codes.includes(1) ? 1 : Math.max(...codes);
+    exitCodes.push(Number(process.exitCode ?? 0));
+  } while (runs.startedCount < (runs.clusters?.length ?? 0) && !runs.isInterrupted);
+
+  process.removeListener('SIGINT', onInterrupt);
+  return exitCodes.includes(1) ? 1 : Math.max(...exitCodes);
+}
+
+/** Points the file options that the person has not typed at the files of the chosen cluster. */
+function replaceDefaultPaths(command: Command, files: ClusterFilePaths): void {
+  for (const option of command.options) {
+    const name = option.attributeName();
+    const path = files.get(option.defaultValue);
+    if (path !== undefined && command.getOptionValueSource(name) === 'default')
+      command.setOptionValueWithSource(name, path, 'implied');
+  }
 }
 
 /** For a cluster that the person has named by its files, returns those files under the options that each command has. */
 function typedFileOptions(program: Command, command: Command): ClusterOptions | null {
-  const typed = command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
-  if (!typed.some(namesFiles)) return null;
-  const files: Files = new Map(
+  const typed = optionsTypedFor(command);
+  if (!typed.some(namesClusterFiles)) return null;
+
+  const files: ClusterFilePaths = new Map(
     typed
-      .filter(option => namesFiles(option) || option.defaultValue === KNOWN_HOSTS_FILE)
+      .filter(option => namesClusterFiles(option) || option.defaultValue === KNOWN_HOSTS_FILE)
       .map(option => [option.defaultValue, command.getOptionValue(option.attributeName())]),
   );
-  return name =>
-    (program.commands.find(other => other.name() === name)?.options ?? []).flatMap(({ long, defaultValue }) => {
+  return commandName => {
+    const options = program.commands.find(candidate => candidate.name() === commandName)?.options ?? [];
+    return options.flatMap(({ long, defaultValue }) => {
       const file = files.get(defaultValue);
       return long === undefined || file === undefined ? [] : [long, file];
     });
+  };
 }
 
 /** Returns the file paths of each cluster that the command is to run for; [] to leave its file options as they are. */
-function chosenClusters(command: Command, clusters: CommandDefinition['clusterSelection']): Files[] {
-  if (!namesCluster(command)) return [];
+function chosenClusters(command: Command, selection: CommandDefinition['clusterSelection']): ClusterFilePaths[] {
+  if (!isAboutCluster(command)) return [];
+
   const here = enclosingClusterFolder(invocationFolder());
   const top = here?.repositoryRoot ?? resolve('.');
   const name = takeClusterName(command, top);
-  const typed = command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
-  const files = typed.some(namesFiles);
-  const isElsewhere =
+  const typed = optionsTypedFor(command);
+  const isNamedByFiles = typed.some(namesClusterFiles);
+  const isNamedByAddress =
     typed.some(option => option.attributeName() === 'address') ||
     (command.registeredArguments[0]?.name() === 'address' && command.args.length > 0);
-  if (name === undefined && (files || isElsewhere)) return [];
+  if (name === undefined && (isNamedByFiles || isNamedByAddress)) return [];
+
   const all = repositoryClusters(top);
-  if (name !== undefined)
-    return [filesOf(top, clusters === 'new' ? existingOrNew(name, all, top) : clusterNamed(name, all))];
-  const own = all.filter(({ folderName }) => here !== null && folderName === here.folderName);
-  const meant = own.length > 0 ? own : all;
+  if (name !== undefined) {
+    const named = selection === 'new' ? existingOrNewCluster(name, all, top) : clusterNamed(name, all);
+    return [filePathsOf(top, named)];
+  }
+
+  const inCurrentFolder = all.filter(({ folderName }) => here !== null && folderName === here.folderName);
   // A command that writes a new cluster file must not default to the only existing cluster, and overwrite its file.
-  if (clusters === 'new' && own.length === 0 && all.length < 2) return [];
-  const one = typed.find(option => SINGLE_CLUSTER_OPTIONS.has(option.attributeName()));
-  if (meant.length > 1 && (one !== undefined || clusters !== 'each'))
+  if (selection === 'new' && inCurrentFolder.length === 0 && all.length < 2) return [];
+
+  const candidates = inCurrentFolder.length > 0 ? inCurrentFolder : all;
+  const singleClusterOption = typed.find(option => SINGLE_CLUSTER_OPTIONS.has(option.attributeName()));
+  const needsSingleCluster = singleClusterOption !== undefined || selection !== 'each';
+  if (candidates.length > 1 && needsSingleCluster) {
+    const optionText = singleClusterOption === undefined ? '' : ` ${singleClusterOption.long}`;
     throw new DeployError({
       code: 'E_SEVERAL_CLUSTERS',
-      message: `This repository has several clusters, and \`${command.name()}${one === undefined ? '' : ` ${one.long}`}\` is for one of them. Nothing was done.`,
+      message: `This repository has several clusters, and \`${command.name()}${optionText}\` is for one of them. Nothing was done.`,
       hint: `Choose one with --cluster: ${clusterListText(all)}.`,
     });
-  return meant.map(cluster => filesOf(top, cluster));
+  }
+  return candidates.map(cluster => filePathsOf(top, cluster));
 }
 
 /**
@@ -190,28 +222,32 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusterSe
 function takeClusterName(command: Command, top: string): string | undefined {
   const { cluster: given, clusterName } = command.opts<{ cluster?: string; clusterName?: string }>();
   if (!given || command.getOptionValueSource('cluster') !== 'cli') return clusterName;
+
   const defaultFile = command.options.find(({ long }) => long === '--cluster')?.defaultValue;
   const isFile = statSync(given, { throwIfNoEntry: false })?.isFile() === true;
   const isPath = defaultFile !== undefined && (isFile || /[./\\]/.test(given));
-  const atPath = findClusters(top).find(
+  const clusterAtPath = findClusters(top).find(
     ({ clusterYamlPath: file, folderName }) =>
       folderName !== null && [file, dirname(file)].some(path => resolve(path) === resolve(given)),
   );
-  const name = atPath?.name ?? (isPath ? undefined : given);
+  const name = clusterAtPath?.name ?? (isPath ? undefined : given);
   if (name === undefined) return clusterName;
+
   if (clusterName !== undefined && clusterName !== name)
     throw new DeployError({
       code: 'E_INPUT',
       message: '--cluster and --cluster-name name different clusters. Nothing was done.',
       hint: 'Keep one of the two.',
     });
+
   command.setOptionValueWithSource('cluster', defaultFile, 'default');
   command.setOptionValueWithSource('clusterName', name, 'implied');
   return name;
 }
 
-function existingOrNew(name: string, all: readonly ClusterLocation[], top: string): ClusterLocation {
+function existingOrNewCluster(name: string, all: readonly ClusterLocation[], top: string): ClusterLocation {
   if (all.some(cluster => cluster.name === name)) return clusterNamed(name, all);
+
   checkClusterFolderName(name);
   return clusterLocation(top, name);
 }

@@ -67,12 +67,17 @@ export function addCommand(program: Command, { name, summary, group, declareOpti
   const command = program.command(name, { hidden: group === 'hidden' }).description(summary);
   if (group !== 'hidden') command.helpGroup(GROUP_HEADINGS[group]);
   declareOptions?.(command);
+
   // A script need not know which commands ask. Only those show the option in their help.
   if (!command.options.some(({ long }) => long === '--yes')) command.addOption(new Option('--yes').hideHelp());
-  for (const argument of command.registeredArguments.filter(one => PATH_ARGUMENTS.has(one.name())))
-    argument.argParser<string | string[]>((text, before) =>
-      argument.variadic ? [...(before ?? []), expandHome(text)] : expandHome(text),
+
+  const pathArguments = command.registeredArguments.filter(argument => PATH_ARGUMENTS.has(argument.name()));
+  for (const argument of pathArguments) {
+    argument.argParser<string | string[]>((text, earlier) =>
+      argument.variadic ? [...(earlier ?? []), expandHome(text)] : expandHome(text),
     );
+  }
+
   command.action((...parsed) => runAndSetExitCode(() => run(...(parsed as never[]))));
 }
 
@@ -82,13 +87,16 @@ export function addCommand(program: Command, { name, summary, group, declareOpti
  */
 export function readOptionsByKind(command: Command): void {
   for (const option of command.options.filter(({ required, optional }) => required || optional)) {
-    const [kind, name] = [kindOf(option), option.attributeName()];
-    option.argParser((text: string, before: unknown) => {
+    const kind = kindOf(option);
+    const name = option.attributeName();
+    option.argParser((text: string, previous: unknown) => {
       // `--reason --dry-run` must not start a real run whose reason is "--dry-run".
       if (command.options.some(({ long }) => long === text)) throw missingValueError(option, text);
-      const earlier = command.getOptionValueSource(name) === 'cli' ? String(before) : undefined;
-      const clean = readInputValue(kind, LOCAL_PATHS.has(kind) ? expandHome(text) : text, option.long ?? name, earlier);
-      return kind === 'port' ? Number(clean) : clean;
+
+      const earlier = command.getOptionValueSource(name) === 'cli' ? String(previous) : undefined;
+      const expanded = LOCAL_PATHS.has(kind) ? expandHome(text) : text;
+      const value = readInputValue(kind, expanded, option.long ?? name, earlier);
+      return kind === 'port' ? Number(value) : value;
     });
   }
 }
@@ -112,6 +120,7 @@ export async function runAndSetExitCode(work: () => number | Promise<number>): P
     process.exitCode = await work();
   } catch (error) {
     const problem = error instanceof DeployError ? error.problem : localFileProblem(error);
+
     if (problem === null) throw error;
     printNotice(problemText(problem));
     process.exitCode = 1;
@@ -123,12 +132,13 @@ export function localFileProblem(error: unknown): Problem | null {
   if (!(error instanceof Error)) return null;
   const { code, path, syscall } = error as NodeJS.ErrnoException;
   if (code === undefined || path === undefined) return null;
-  const what = ERRNO_TEXTS[code] ?? `${syscall ?? 'the disk'} says ${code}`;
+
+  const reason = ERRNO_TEXTS[code] ?? `${syscall ?? 'the disk'} says ${code}`;
   return {
     code: 'E_FILE',
     host: null,
     step: null,
-    message: `${path} cannot be read or written here: ${what}.`,
+    message: `${path} cannot be read or written here: ${reason}.`,
     hint: 'Correct the path or its permissions, then run this again: nothing was left half done.',
   };
 }

@@ -38,27 +38,35 @@ export class ConfiguredKeys {
 
   async keysFor(server: SshDestination): Promise<Keyring> {
     const settings = await USER_ROUTES.settingsOf(server);
-    const [paths, socket] = [identityFilesOf(settings), identityAgentOf(settings)];
+    const paths = identityFilesOf(settings);
+    const socket = identityAgentOf(settings);
+
     const id = JSON.stringify([paths, socket]);
-    const keyring = this.#keyrings.get(id) ?? this.#load(paths, socket);
+    const keyring = this.#keyrings.get(id) ?? this.#loadKeyring(paths, socket);
     this.#keyrings.set(id, keyring);
     return keyring;
   }
 
-  async #load(paths: readonly string[], socket: string | undefined): Promise<Keyring> {
+  async #loadKeyring(paths: readonly string[], socket: string | undefined): Promise<Keyring> {
     const agent = await listAgentAt(socket);
     const usual = this.#usual instanceof Keyring ? this.#usual : new Keyring([]);
-    const held = [agent, this.#usualAgent].flatMap(keysOfAgent);
-    const named = await Promise.all(paths.map(path => this.#keyAt(path, held)));
-    const all = [...named.flatMap(key => key ?? []), ...keysOfAgent(agent), ...usual.keys];
-    const keys = all.filter((key, at) => all.findIndex(other => other === key || isKey(other, key.publicKey)) === at);
+    const agentKeys = [agent, this.#usualAgent].flatMap(keysOfAgent);
+    const namedKeys = await Promise.all(paths.map(path => this.#loadKeyAt(path, agentKeys)));
+
+    const candidates = [...namedKeys.flatMap(key => key ?? []), ...keysOfAgent(agent), ...usual.keys];
+    const firstIndexOf = (key: LoginKey): number =>
+      candidates.findIndex(candidate => candidate === key || hasPublicKey(candidate, key.publicKey));
+    const keys = candidates.filter((key, index) => firstIndexOf(key) === index);
+
+    const unusablePaths = paths.filter((path, index) => namedKeys[index] === null && existsSync(path));
     const unusable = [
-      ...paths.filter((path, at) => named[at] === null && existsSync(path)).map(path => `the key ${path}`),
+      ...unusablePaths.map(path => `the key ${path}`),
       ...unsupportedKeysBeside(paths),
       ...agent.publicKeys.filter(key => !isSupportedKey(key)).map(describeAgentKey),
     ];
     if (keys.length > 0 || this.#usual instanceof Keyring)
       return new Keyring(keys, [...new Set([...unusable, ...usual.unusableKeyDescriptions])]);
+
     const { problem } = this.#usual;
     throw new DeployError({
       ...problem,
@@ -67,20 +75,22 @@ export class ConfiguredKeys {
   }
 
   /** Prefers the same key in an agent, which needs no passphrase. Then the file may be only the public half. */
-  async #keyAt(path: string, held: readonly LoginKey[]): Promise<LoginKey | null> {
+  async #loadKeyAt(path: string, agentKeys: readonly LoginKey[]): Promise<LoginKey | null> {
     const reading = this.#files.get(path) ?? nullOnDeployError(readKeyFile(path));
     this.#files.set(path, reading);
     const file = await reading;
+
     const publicKey =
       file?.publicKey ??
       (await readFile(path, 'utf8').then(parsePublicKeyLine, () => null)) ??
       (await readPublicKeyBeside(path));
     if (publicKey !== null && !isSupportedKey(publicKey)) return null;
-    return held.find(key => isKey(key, publicKey)) ?? file;
+
+    return agentKeys.find(key => hasPublicKey(key, publicKey)) ?? file;
   }
 }
 
-const isKey = (key: LoginKey, publicKey: Buffer | null): boolean =>
+const hasPublicKey = (key: LoginKey, publicKey: Buffer | null): boolean =>
   publicKey !== null && key.publicKey?.equals(publicKey) === true;
 
 function identityFilesOf(settings: SshSettings): string[] {

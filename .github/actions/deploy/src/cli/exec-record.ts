@@ -30,6 +30,7 @@ export async function createExecRecorder(
   const provenance = await readProvenance(dirname(resolve(generated)), process.env);
   const program = redactText(programOfCommand(command), secretValuesToMask(desired, process.env));
   const title = `run ${program}${service === undefined ? '' : ` in ${service}`}`;
+
   return (connection, host, outcome) => {
     const step = { title, outcome, started, ended: new Date().toISOString() };
     const run = { cluster: desired.cluster.cluster, mode: 'exec', outcome, started, ended: step.ended } as const;

@@ -39,11 +39,14 @@ export function warnOfSharedHostKeys(
   servers: readonly ServerFingerprint[],
   others: readonly ServerFingerprint[] = [],
 ): void {
-  const lists = [...groupBy([...others, ...servers], one => one.fingerprint).values()].flatMap(alike => {
-    const names = [...new Set(alike.map(({ name }) => name))];
-    return names.length > 1 && alike.some(one => servers.includes(one)) ? abbreviateList(names, 4) : [];
+  const serversByKey = groupBy([...others, ...servers], server => server.fingerprint);
+  const nameLists = [...serversByKey.values()].flatMap(sharers => {
+    const names = [...new Set(sharers.map(({ name }) => name))];
+    const needsWarning = names.length > 1 && sharers.some(server => servers.includes(server));
+    return needsWarning ? abbreviateList(names, 4) : [];
   });
-  for (const list of new Set(lists))
+
+  for (const list of new Set(nameLists))
     printNotice(
       `warning: ${list} have the same host key. If they all lead to one machine, correct \`ssh\` in cluster.yaml, or ~/.ssh/config. If they are clones, give each its own host keys.`,
     );
@@ -66,28 +69,31 @@ interface ConfirmedHostKeys {
  * @param trusted the keys that the cluster's other machines have
  */
 export async function scanAndConfirmHostKeys<P extends SshAddress>(
-  asked: readonly P[],
+  places: readonly P[],
   fetch: (place: P) => Promise<FetchedHostKey>,
   { yes = false, trusted = [] }: { readonly yes?: boolean; readonly trusted?: readonly ServerFingerprint[] },
 ): Promise<ConfirmedHostKeys> {
-  const shown = await Promise.all(asked.map(place => scanHostKey(place, fetch)));
-  const keys = shown.flatMap(one => ('key' in one ? [one] : []));
+  const scans = await Promise.all(places.map(place => scanHostKey(place, fetch)));
+  const keys = scans.flatMap(scan => ('key' in scan ? [scan] : []));
   // Compare with the user's ~/.ssh/known_hosts only in an interactive run. Scripts trust only the project's file.
-  const own = !yes && canPromptUser() ? await readProjectAndUserKnownHosts('') : [];
-  const judged = keys.map(one => ({ ...one, known: matchHostKey(own, one) }));
-  for (const { host, port, key, known } of judged)
+  const userKnownHosts = !yes && canPromptUser() ? await readProjectAndUserKnownHosts('') : [];
+  const comparedKeys = keys.map(scanned => ({ ...scanned, known: matchHostKey(userKnownHosts, scanned) }));
+
+  for (const { host, port, key, known } of comparedKeys) {
     writeMessage(
       process.stdout,
       `${sshHostName(host, port)}  ${key.type}  ${keyFingerprint(key.blob)}${MATCH_LABELS[known]}\n${routeLine(key)}`,
     );
+  }
   warnOfSharedHostKeys(
     keys.map(({ host, port, key }) => ({ name: sshHostName(host, port), fingerprint: keyFingerprint(key.blob) })),
     trusted,
   );
-  for (const one of shown) if ('error' in one) printNotice(problemText(one.error.problem));
-  const open = judged.filter(({ known }) => known !== 'same');
-  const confirmation = yes || open.length === 0 ? 'yes' : await confirmFingerprints(open);
-  return { keys, confirmation, hasAllKeys: keys.length === shown.length };
+  for (const scan of scans) if ('error' in scan) printNotice(problemText(scan.error.problem));
+
+  const unconfirmedKeys = comparedKeys.filter(({ known }) => known !== 'same');
+  const confirmation = yes || unconfirmedKeys.length === 0 ? 'yes' : await confirmFingerprints(unconfirmedKeys);
+  return { keys, confirmation, hasAllKeys: keys.length === scans.length };
 }
 
 const routeLine = ({ route = [] }: FetchedHostKey): string =>
@@ -105,6 +111,7 @@ async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<Con
     `To see the fingerprints on a machine itself, run there:\n${fingerprintCommands(keys)}\n`,
   );
   if (!canPromptUser()) return 'only shown';
+
   const which = keys.length === 1 ? 'it' : `all ${keys.length}`;
   let answer = await askLine(`Are these the machines' own fingerprints? Type "yes" to trust ${which}: `);
   while (answer !== null && !/^(yes|no?|)$/i.test(answer)) answer = await askLine('Please type "yes" or "no": ');
@@ -143,22 +150,26 @@ type HostKeyMatch = 'same' | 'other' | 'none';
 
 function matchHostKey(known: KnownHosts, { host, port, key }: ScannedHostKey): HostKeyMatch {
   const { keys, revokedKeys } = knownKeysOf(known, host, port);
-  const holds = (all: readonly HostKey[]) => all.some(one => one.blob.equals(key.blob));
-  if (holds(revokedKeys)) return 'other';
-  if (holds(keys)) return 'same';
+  const includesKey = (list: readonly HostKey[]) => list.some(({ blob }) => blob.equals(key.blob));
+
+  if (includesKey(revokedKeys)) return 'other';
+  if (includesKey(keys)) return 'same';
   return keys.some(({ type }) => type === key.type) ? 'other' : 'none';
 }
 
 /** Appends the keys to the text of a known_hosts file, and keeps its line ends. @throws DeployError E_NOT_WRITTEN */
-export function withAddedHostKeys(read: string, seen: readonly ScannedHostKey[], file: string): string {
-  const text = normalizeKnownHosts(read);
-  const end = /\r\n/.test(text) ? '\r\n' : '\n';
-  const whole = text === '' || /[\r\n]$/.test(text) ? text : text + end;
-  const next = whole + seen.map(({ host, port, key }) => knownHostsLine(host, port, key) + end).join('');
-  const known = parseKnownHosts(next);
-  const lost = seen.filter(one => matchHostKey(known, one) !== 'same');
-  if (lost.length === 0) return next;
-  const names = lost.map(({ host, port }) => sshHostName(host, port)).join(', ');
+export function withAddedHostKeys(fileText: string, scannedKeys: readonly ScannedHostKey[], file: string): string {
+  const text = normalizeKnownHosts(fileText);
+  const lineEnd = /\r\n/.test(text) ? '\r\n' : '\n';
+  const completeLines = text === '' || /[\r\n]$/.test(text) ? text : text + lineEnd;
+  const addedLines = scannedKeys.map(({ host, port, key }) => knownHostsLine(host, port, key) + lineEnd);
+  const newText = completeLines + addedLines.join('');
+
+  const known = parseKnownHosts(newText);
+  const revokedKeys = scannedKeys.filter(scanned => matchHostKey(known, scanned) !== 'same');
+  if (revokedKeys.length === 0) return newText;
+
+  const names = revokedKeys.map(({ host, port }) => sshHostName(host, port)).join(', ');
   throw new DeployError({
     code: 'E_NOT_WRITTEN',
     message: `${file} was not changed: in it, the key of ${names} is revoked.`,
@@ -169,13 +180,14 @@ export function withAddedHostKeys(read: string, seen: readonly ScannedHostKey[],
 /**
  * Adds host keys to a known_hosts file. Writes a copy and renames it, so that a crash or a full disk cannot damage it.
  */
-export async function addHostKeys(file: string, seen: readonly ScannedHostKey[]): Promise<void> {
+export async function addHostKeys(file: string, scannedKeys: readonly ScannedHostKey[]): Promise<void> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';
     throw error;
   });
+
   await mkdir(dirname(file), { recursive: true });
-  await writeFile(`${file}.next`, withAddedHostKeys(text, seen, file));
+  await writeFile(`${file}.next`, withAddedHostKeys(text, scannedKeys, file));
   await rename(`${file}.next`, file);
 }
 
@@ -185,8 +197,8 @@ export async function addHostKeys(file: string, seen: readonly ScannedHostKey[])
  * @throws DeployError E_KNOWN_HOSTS with the line
  */
 export async function readProjectAndUserKnownHosts(file: string): Promise<KnownHosts> {
-  const own = await readFile(join(homedir(), '.ssh', 'known_hosts'), 'utf8').catch(() => '');
-  return [...(await readKnownHosts(file)), ...own.split('\n').flatMap(parseLineOrSkip)];
+  const userText = await readFile(join(homedir(), '.ssh', 'known_hosts'), 'utf8').catch(() => '');
+  return [...(await readKnownHosts(file)), ...userText.split('\n').flatMap(parseLineOrSkip)];
 }
 
 /** Parses one line of known_hosts. Returns [] for a broken line, as OpenSSH does, and for a certificate authority. */

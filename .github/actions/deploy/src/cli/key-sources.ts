@@ -38,9 +38,9 @@ export async function readKeyFile(path: string): Promise<PrivateKeyFile | null> 
     if (error.code === 'ENOENT') return null;
     throw noKeyError(`The private key ${path} cannot be read: ${error.code ?? error}.`);
   });
-  return text === null
-    ? null
-    : new PrivateKeyFile(path, text, await readPublicKeyBeside(path), () => passphraseOf(text, path));
+  if (text === null) return null;
+
+  return new PrivateKeyFile(path, text, await readPublicKeyBeside(path), () => passphraseOf(text, path));
 }
 
 export const readPublicKeyBeside = (path: string): Promise<Buffer | null> =>
@@ -58,11 +58,11 @@ export function parsePublicKeyLine(text: string): Buffer | null {
  * cannot.
  */
 export function unsupportedKeysBeside(paths: readonly string[]): string[] {
-  const names = paths.flatMap(path => [
-    [`${path}-cert.pub`, 'certificate'],
-    [`${path}_sk`, 'security key'],
+  const candidates = paths.flatMap(path => [
+    { path: `${path}-cert.pub`, kind: 'certificate' },
+    { path: `${path}_sk`, kind: 'security key' },
   ]);
-  return names.flatMap(([path = '', kind]) => (existsSync(path) ? [`the ${kind} ${path}`] : []));
+  return candidates.filter(({ path }) => existsSync(path)).map(({ path, kind }) => `the ${kind} ${path}`);
 }
 
 export const describeAgentKey = (key: Buffer): string => {
@@ -98,8 +98,8 @@ const TRIES = 3;
 /** Returns the passphrase in the variable, or asks for another one if that is wrong; null if nobody gives the right one. */
 async function passphraseOf(key: string, source: string, variable = PASSPHRASE_VARIABLE): Promise<string | null> {
   let passphrase = process.env[variable] || null;
-  for (let tried = 0; needsPassphrase(key, passphrase); tried += 1) {
-    if (tried === TRIES || !canPromptUser()) return null;
+  for (let promptCount = 0; needsPassphrase(key, passphrase); promptCount += 1) {
+    if (promptCount === TRIES || !canPromptUser()) return null;
     passphrase = await promptForSecret(`Passphrase of ${source}: `, variable);
     if (!passphrase) return null;
   }

@@ -30,6 +30,7 @@ function findIntactCommit(checksum: string | undefined): string | undefined {
 function repairHint(path: string, checksum: string | undefined): string {
   // The npm scripts would start this damaged file. The launcher is bundled apart, so the program keeps its own spelling.
   spellCommandsWith({ program: 'starrocks-ha', shell: shellOfCall(process) });
+
   const commit = findIntactCommit(checksum);
   if (commit === undefined) return `Install starrocks-ha again, run ${quoteCommand('update')}, and commit the result.`;
   return `Run \`${localCommand('git', 'checkout', commit, '--', path)}\`, and commit the result.`;
@@ -47,19 +48,24 @@ function exitWith(text: string): never {
 function watchChangedProgram(checksum: string | undefined): string {
   const path = pathAtPrompt(relative('.', __filename));
   const hint = repairHint(path, checksum);
-  const [warning, error, separator] =
-    process.env['GITHUB_ACTIONS'] === 'true' ? ['::warning::', '::error::', ' '] : ['warning: ', '', '\n    '];
-  const text = (result: string): string =>
+  const { warning, error, separator } =
+    process.env['GITHUB_ACTIONS'] === 'true'
+      ? { warning: '::warning::', error: '::error::', separator: ' ' }
+      : { warning: 'warning: ', error: '', separator: '\n    ' };
+  const damageText = (result: string): string =>
     [`${path} ${result}.`, 'A commit hook or an editor may have rewritten it.', hint].join(separator);
-  process.setUncaughtExceptionCaptureCallback(() => exitWith(`${error}E_PROGRAM_DAMAGED ${text('is damaged')}`));
-  return `${warning}${text('has been changed, and may fail')}\n`;
+
+  process.setUncaughtExceptionCaptureCallback(() => exitWith(`${error}E_PROGRAM_DAMAGED ${damageText('is damaged')}`));
+  return `${warning}${damageText('has been changed, and may fail')}\n`;
 }
 
 const program = unsealProgram(readFileSync(__filename));
+
 // Node itself would quote the failing line, which is the whole program.
 process.on('uncaughtException', error => exitWith(inspect(error)));
 const warning = program?.isIntact === true ? null : watchChangedProgram(program?.checksum);
 if (!program?.code) throw new Error('the line with the program is missing');
+
 const scope = { require, __filename, __dirname };
 const start = compileFunction(program.code, Object.keys(scope), { filename: __filename });
 if (warning !== null) process.stderr.write(warning);

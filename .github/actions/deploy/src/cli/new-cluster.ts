@@ -59,7 +59,8 @@ export async function askForNewCluster(
   usualPort = 22,
 ): Promise<NewClusterAnswers> {
   const name =
-    options.name ?? (nameFrom(folder) || (await askRequired('Name of the cluster, such as analytics: ', '--name')));
+    options.name ??
+    (clusterNameFromFolder(folder) || (await askRequired('Name of the cluster, such as analytics: ', '--name')));
   const { typedHosts, addresses } = await askAddresses(options.hosts);
   const sshAliases = await aliasesWithOwnProxy(typedHosts, addresses);
   const servers = addresses.map(address => sshAliases[address] ?? address);
@@ -69,34 +70,42 @@ export async function askForNewCluster(
     ...(Object.keys(sshAliases).length > 0 && { sshAliases }),
     version: options.version ?? RECOMMENDED_RELEASE,
   };
+
   const { sshUser, sshPort, data } = options;
-  if (!canPromptUser() || (sshUser !== undefined && data !== undefined))
+  const needsNoQuestions = sshUser !== undefined && data !== undefined;
+  if (!canPromptUser() || needsNoQuestions)
     return {
       cluster: {
         ...common,
         ...sshSettings(sshUser ?? 'root', sshPort ?? 22),
-        ...folderOf(data ?? DEFAULT_DATA_FOLDER),
+        ...deployDirSetting(data ?? DEFAULT_DATA_FOLDER),
       },
       hostKeys: [],
     };
+
   const ssh = await readSshSettings({ host: typedHosts[0] ?? '' });
   // If ~/.ssh/config names no user for the machine, `ssh -G` prints the local user name.
-  const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
+  const likelyUser = ssh.user === userInfo().username ? 'root' : ssh.user;
   const ports = sshPort === undefined ? await sshPortsOfTypedHosts(typedHosts, usualPort) : [];
   const port = sshPort ?? ports[0] ?? usualPort;
-  const ownPorts = addresses.flatMap((address, at) => ((ports[at] ?? port) === port ? [] : [[address, ports[at]]]));
-  const places = servers.map((host, at) => ({ host, port: ports[at] ?? port }));
-  const hostKeys = await keysOf(places, sshUser ?? likely);
-  let seen = await probeNewMachines(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
-  const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', seen.user ?? likely));
-  if (user !== seen.user) seen = await probeNewMachines(hostKeys, [user]);
-  if (hostKeys.length > 0) printAccessProblems(user, servers, seen);
+  const places = servers.map((host, index) => ({ host, port: ports[index] ?? port }));
+  const ownPorts = addresses.flatMap((address, index) =>
+    (ports[index] ?? port) === port ? [] : [[address, ports[index]]],
+  );
+
+  const hostKeys = await askToTrustHostKeys(places, sshUser ?? likelyUser);
+  const usersToTry = sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser];
+  let probe = await probeNewMachines(hostKeys, usersToTry);
+  const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', probe.user ?? likelyUser));
+  if (user !== probe.user) probe = await probeNewMachines(hostKeys, [user]);
+  if (hostKeys.length > 0) printAccessProblems(user, servers, probe);
+
   return {
     cluster: {
       ...common,
       ...sshSettings(user, port),
       ...(ownPorts.length > 0 && { sshPorts: Object.fromEntries(ownPorts) }),
-      ...folderOf(data ?? (await dataFolder(seen))),
+      ...deployDirSetting(data ?? (await askDataFolder(probe))),
     },
     hostKeys,
   };
@@ -131,7 +140,7 @@ export const optionsForAnswers = ({ name, hosts, version, ssh, deploy_dir }: New
 /**
  * Derives a cluster name from a folder name. Keeps only letters, digits and hyphens, as it is used in container labels.
  */
-const nameFrom = (folder: string): string =>
+const clusterNameFromFolder = (folder: string): string =>
   basename(resolve(folder))
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
@@ -140,6 +149,7 @@ const nameFrom = (folder: string): string =>
 async function askRequired(question: string, option: string): Promise<string> {
   const answer = canPromptUser() ? await askLine(question, option) : null;
   if (answer) return answer;
+
   throw new DeployError({
     code: 'E_INPUT',
     message: `A new cluster needs ${option}.`,
@@ -155,8 +165,11 @@ async function askWithDefault(question: string, option: string, proposal: string
 async function askAddresses(
   given: string | undefined,
 ): Promise<{ readonly typedHosts: string[]; readonly addresses: string[] }> {
-  if (given !== undefined)
-    return { typedHosts: splitList(given), addresses: splitList(given).map(one => shortIpv6(one) ?? one) };
+  if (given !== undefined) {
+    const typedHosts = splitList(given);
+    return { typedHosts, addresses: typedHosts.map(host => shortIpv6(host) ?? host) };
+  }
+
   for (;;) {
     const typed = splitMachineList(await askRequired('Addresses of its machines, the bootstrap FE first: ', '--hosts'));
     // A resolver would read `10.0.1` as 10.0.0.1, and a search domain may answer for any name.
@@ -165,26 +178,31 @@ async function askAddresses(
       printNotice(`${mistyped.join(', ')}: this is no address or range. ${MISTYPED_ADDRESS_HINT}`);
       continue;
     }
-    const found = await Promise.all(typed.map(addressOf));
-    const shared = describeSharedAddress(typed, found);
-    if (shared !== null) {
-      printNotice(shared);
+
+    const resolved = await Promise.all(typed.map(addressOf));
+    const sharedAddressAdvice = describeSharedAddress(typed, resolved);
+    if (sharedAddressAdvice !== null) {
+      printNotice(sharedAddressAdvice);
       continue;
     }
-    const unknown = typed.filter((_, at) => found[at] === null);
-    if (unknown.length === 0) return { typedHosts: typed, addresses: found.flatMap(address => address ?? []) };
+
+    const unresolvedHosts = typed.filter((_, index) => resolved[index] === null);
+    if (unresolvedHosts.length === 0)
+      return { typedHosts: typed, addresses: resolved.flatMap(address => address ?? []) };
+
     printNotice(
-      unknown.some(host => /:\d+$/.test(host))
+      unresolvedHosts.some(host => /:\d+$/.test(host))
         ? 'Type the addresses without a port. For another SSH port, start again with `--ssh-port PORT`.'
-        : `${unknown.join(', ')}: no IPv4 address was found.`,
+        : `${unresolvedHosts.join(', ')}: no IPv4 address was found.`,
     );
   }
 }
 
 async function addressOf(name: string): Promise<string | null> {
   if (isIP(name) !== 0) return shortIpv6(name) ?? name;
+
   const { hostName } = await USER_ROUTES.settingsOf({ host: name, port: 22 });
-  const address = isIP(hostName) === 0 ? await lookUp(hostName) : (shortIpv6(hostName) ?? hostName);
+  const address = isIP(hostName) === 0 ? await lookUpIpv4(hostName) : (shortIpv6(hostName) ?? hostName);
   if (address !== null) printNotice(`${name} is ${address}.`);
   return address;
 }
@@ -198,25 +216,34 @@ async function aliasesWithOwnProxy(
   addresses: readonly string[],
 ): Promise<Record<string, string>> {
   const aliases: Record<string, string> = {};
-  for (const [at, address] of addresses.entries()) {
-    const alias = typed[at] ?? address;
+  for (const [index, address] of addresses.entries()) {
+    const alias = typed[index] ?? address;
     if (alias === address) continue;
-    const [named, bare] = await Promise.all([readSshSettings({ host: alias }), readSshSettings({ host: address })]);
-    const proxy = named.proxyJump ?? named.proxyCommand;
-    if (proxy !== null && proxy !== (bare.proxyJump ?? bare.proxyCommand)) aliases[address] = alias;
-    else if (named.identityAgent !== bare.identityAgent || named.identityFiles.join() !== bare.identityFiles.join())
-      printNotice(`To use the key of ${alias}, add ${address} to its Host line in ~/.ssh/config.`);
+
+    const [ofAlias, ofAddress] = await Promise.all([
+      readSshSettings({ host: alias }),
+      readSshSettings({ host: address }),
+    ]);
+    const proxy = ofAlias.proxyJump ?? ofAlias.proxyCommand;
+    const hasOwnProxy = proxy !== null && proxy !== (ofAddress.proxyJump ?? ofAddress.proxyCommand);
+    const hasOwnKey =
+      ofAlias.identityAgent !== ofAddress.identityAgent ||
+      ofAlias.identityFiles.join() !== ofAddress.identityFiles.join();
+
+    if (hasOwnProxy) aliases[address] = alias;
+    else if (hasOwnKey) printNotice(`To use the key of ${alias}, add ${address} to its Host line in ~/.ssh/config.`);
   }
   return aliases;
 }
 
-async function lookUp(name: string): Promise<string | null> {
-  const found = await lookup(name, { family: 4 }).catch(() => null);
-  return found === null || found.address.startsWith('127.') ? null : found.address;
+async function lookUpIpv4(name: string): Promise<string | null> {
+  const answer = await lookup(name, { family: 4 }).catch(() => null);
+
+  return answer === null || answer.address.startsWith('127.') ? null : answer.address;
 }
 
 /** Fetches the machines' host keys and asks the user to confirm them. Returns [] unless the user says yes. */
-async function keysOf(hosts: readonly SshAddress[], user: string): Promise<readonly ScannedHostKey[]> {
+async function askToTrustHostKeys(hosts: readonly SshAddress[], user: string): Promise<readonly ScannedHostKey[]> {
   printNotice(`Asking ${plural(hosts.length, 'machine')} …`);
   const places = hosts.map(place => ({ ...place, user }));
   const port = [...new Set(hosts.map(place => place.port))].join(' or ');
@@ -225,8 +252,10 @@ async function keysOf(hosts: readonly SshAddress[], user: string): Promise<reado
     place => fetchHostKeyAsUser(place, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
+
   if (!hasAllKeys) printNotice(`If SSH does not listen on port ${port}, start again with \`--ssh-port PORT\`.`);
   if (confirmation === 'yes') return keys;
+
   printNotice(
     `You did not type "yes", so no host key is saved. Without a login, the suggestions are the defaults. ${quoteCommand('deploy')} asks again.`,
   );
@@ -237,12 +266,14 @@ async function keysOf(hosts: readonly SshAddress[], user: string): Promise<reado
  * Returns the `ssh` section of the new cluster file, if it needs one. Users other than root need sudo: containers write
  * as root.
  */
-const sshSettings = (user: string, port: number): Pick<NewClusterSettings, 'ssh'> =>
-  user === 'root' && port === 22
-    ? {}
-    : { ssh: { ...(user === 'root' ? {} : { user, sudo: true as const }), ...(port !== 22 && { port }) } };
+function sshSettings(user: string, port: number): Pick<NewClusterSettings, 'ssh'> {
+  if (user === 'root' && port === 22) return {};
 
-const folderOf = (data: string): Pick<NewClusterSettings, 'deploy_dir'> =>
+  const userSettings = user === 'root' ? {} : { user, sudo: true as const };
+  return { ssh: { ...userSettings, ...(port !== 22 && { port }) } };
+}
+
+const deployDirSetting = (data: string): Pick<NewClusterSettings, 'deploy_dir'> =>
   data === DEFAULT_DATA_FOLDER ? {} : { deploy_dir: data };
 
 function printAccessProblems(user: string, hosts: readonly string[], { factsByAddress }: NewMachinesProbe): void {
@@ -250,23 +281,28 @@ function printAccessProblems(user: string, hosts: readonly string[], { factsByAd
     printNotice(`${user} cannot log in to any machine, so the suggestions are the defaults.`);
     return;
   }
-  const closed = hosts.filter(host => !factsByAddress.has(host));
-  if (closed.length > 0) printNotice(`${user} cannot log in to ${closed.join(', ')} yet.`);
-  const weak = [...factsByAddress].flatMap(([host, { isRoot, hasPasswordlessSudo }]) =>
+
+  const hostsWithoutLogin = hosts.filter(host => !factsByAddress.has(host));
+  if (hostsWithoutLogin.length > 0) printNotice(`${user} cannot log in to ${hostsWithoutLogin.join(', ')} yet.`);
+
+  const hostsWithoutSudo = [...factsByAddress].flatMap(([host, { isRoot, hasPasswordlessSudo }]) =>
     isRoot || hasPasswordlessSudo ? [] : [host],
   );
-  if (weak.length > 0)
-    printNotice(`${user} needs sudo without a password on ${weak.join(', ')}: ${quoteCommand('doctor')} says how.`);
+  if (hostsWithoutSudo.length > 0)
+    printNotice(
+      `${user} needs sudo without a password on ${hostsWithoutSudo.join(', ')}: ${quoteCommand('doctor')} says how.`,
+    );
 }
 
-const gb = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`;
+const gigabytesText = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`;
 
-async function dataFolder({ factsByAddress }: NewMachinesProbe): Promise<string> {
+async function askDataFolder({ factsByAddress }: NewMachinesProbe): Promise<string> {
   const disks = disksPresentOnAllMachines([...factsByAddress.values()]);
-  const free = disks.map(({ mountPoint, freeBytes }) => `${mountPoint} ${gb(freeBytes)}`).join(', ');
+  const free = disks.map(({ mountPoint, freeBytes }) => `${mountPoint} ${gigabytesText(freeBytes)}`).join(', ');
   printNotice(
     `Choose a large disk: to move the data later, a deploy copies all of it.${free === '' ? '' : ` Free on every machine: ${free}.`}`,
   );
+
   for (;;) {
     const folder = await askWithDefault('Folder for the data, on every machine', '--data', suggestDataFolder(disks));
     if (/^\/[^/]/.test(folder)) {
@@ -279,15 +315,18 @@ async function dataFolder({ factsByAddress }: NewMachinesProbe): Promise<string>
 
 /** Says on which disk the folder is, and whether another one has much more room. */
 function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
-  const [own] = disks
+  const [folderDisk] = disks
     .filter(({ mountPoint }) => `${folder}/`.startsWith(mountPoint === '/' ? '/' : `${mountPoint}/`))
     .toSorted((a, b) => b.mountPoint.length - a.mountPoint.length);
-  if (own === undefined) return;
-  const where = own.mountPoint === '/' ? 'the root disk' : `the disk of ${own.mountPoint}`;
-  const [best] = disks;
-  const other =
-    best !== undefined && best.freeBytes >= 2 * own.freeBytes ? ` ${best.mountPoint} has ${gb(best.freeBytes)}.` : '';
-  printNotice(`Data goes to ${folder}, on ${where}, with ${gb(own.freeBytes)} free.${other}`);
+  if (folderDisk === undefined) return;
+
+  const where = folderDisk.mountPoint === '/' ? 'the root disk' : `the disk of ${folderDisk.mountPoint}`;
+  const [largest] = disks;
+  const hasMuchMoreRoom = largest !== undefined && largest.freeBytes >= 2 * folderDisk.freeBytes;
+  const largerDiskSentence = hasMuchMoreRoom ? ` ${largest.mountPoint} has ${gigabytesText(largest.freeBytes)}.` : '';
+  printNotice(
+    `Data goes to ${folder}, on ${where}, with ${gigabytesText(folderDisk.freeBytes)} free.${largerDiskSentence}`,
+  );
 }
 
 /** Disks with less free space are not proposed, except the root disk. */
@@ -302,6 +341,7 @@ interface Disk {
 /** Returns up to four mount points that exist on every machine, the one with the most free space first. */
 export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]): Disk[] {
   const [first, ...others] = machines;
+
   return [...(first?.freeBytesByMount ?? [])]
     .filter(([mount]) => others.every(({ freeBytesByMount }) => freeBytesByMount.has(mount)))
     .map(([mount]) => ({
@@ -315,17 +355,13 @@ export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]):
 
 /** Proposes the default data folder, or a folder on another disk if that disk has much more free space. */
 export function suggestDataFolder(disks: readonly Disk[]): string {
-  const [best] = disks;
-  const usual =
+  const [largest] = disks;
+  const defaultDisk =
     disks.find(({ mountPoint }) => mountPoint === '/opt') ?? disks.find(({ mountPoint }) => mountPoint === '/');
-  if (
-    best === undefined ||
-    best.mountPoint === '/opt' ||
-    best.freeBytes < 2 * (usual?.freeBytes ?? 0) ||
-    best === usual
-  )
-    return DEFAULT_DATA_FOLDER;
-  return `${best.mountPoint}/starrocks-ha`;
+  if (largest === undefined || largest.mountPoint === '/opt' || largest === defaultDisk) return DEFAULT_DATA_FOLDER;
+
+  const isDefaultLargeEnough = largest.freeBytes < 2 * (defaultDisk?.freeBytes ?? 0);
+  return isDefaultLargeEnough ? DEFAULT_DATA_FOLDER : `${largest.mountPoint}/starrocks-ha`;
 }
 
 /** The timeout for first contacting a new machine. It is short, so that a machine that is off does not delay `init`. */
@@ -344,20 +380,23 @@ interface NewMachinesProbe {
  */
 async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly string[]): Promise<NewMachinesProbe> {
   const credentials = await loadUserSshKeys(undefined).catch(() => null);
+
   const [first] = keys;
   if (credentials === null || first === undefined) return { user: null, factsByAddress: new Map() };
-  const wanted = [...users];
-  for (const user of wanted) {
-    const said = await probeNewMachine(first, user, credentials);
-    const other = suggestedLoginUser(said);
-    if (other !== undefined && !wanted.includes(other)) wanted.push(other);
-    if (parseNewMachineFacts(said) === null) continue;
-    const all = await Promise.all(
+
+  const usersToTry = [...users];
+  for (const user of usersToTry) {
+    const output = await probeNewMachine(first, user, credentials);
+    const suggestedUser = suggestedLoginUser(output);
+    if (suggestedUser !== undefined && !usersToTry.includes(suggestedUser)) usersToTry.push(suggestedUser);
+    if (parseNewMachineFacts(output) === null) continue;
+
+    const answers = await Promise.all(
       keys.map(async key => [key.host, parseNewMachineFacts(await probeNewMachine(key, user, credentials))] as const),
     );
     return {
       user,
-      factsByAddress: new Map(all.flatMap(([host, seen]) => (seen === null ? [] : [[host, seen] as const]))),
+      factsByAddress: new Map(answers.flatMap(([host, facts]) => (facts === null ? [] : [[host, facts] as const]))),
     };
   }
   return { user: null, factsByAddress: new Map() };

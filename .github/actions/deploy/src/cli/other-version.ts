@@ -23,14 +23,18 @@ interface VersionedRun {
 /** Runs `checkRepositoryVersion` for a parsed command, in the repository of the files that it names. */
 export async function checkVersionForCommand(command: Command, definition: CommandDefinition): Promise<void> {
   if (definition.takesAnyVersion) return;
+
   const options = command.opts();
-  const typed = ['generated', 'cluster'].find(name => command.getOptionValueSource(name) === 'cli');
-  await checkRepositoryVersion(repositoryRootOf(typed === undefined ? 'cluster.yaml' : options[typed]), {
-    // Typed paths would be wrong in the folder in which npm starts.
-    npmCall: (typed === undefined ? npmCommandWithCluster : npmCommand)(definition.name),
-    onlyReads: options['dryRun'] === true || definition.onlyReads?.(options, command.args) === true,
-    yes: options['yes'],
-  });
+  const typedPathOption = ['generated', 'cluster'].find(name => command.getOptionValueSource(name) === 'cli');
+  await checkRepositoryVersion(
+    repositoryRootOf(typedPathOption === undefined ? 'cluster.yaml' : options[typedPathOption]),
+    {
+      // Typed paths would be wrong in the folder in which npm starts.
+      npmCall: (typedPathOption === undefined ? npmCommandWithCluster : npmCommand)(definition.name),
+      onlyReads: options['dryRun'] === true || definition.onlyReads?.(options, command.args) === true,
+      yes: options['yes'],
+    },
+  );
 }
 
 /**
@@ -40,15 +44,20 @@ export async function checkVersionForCommand(command: Command, definition: Comma
  */
 export async function checkRepositoryVersion(top: string, { npmCall, onlyReads, yes }: VersionedRun): Promise<void> {
   const program = readBytesIfExists(join(top, PROGRAM_PATH));
-  const theirs = program && versionClaimedBy(program);
-  if (theirs === null || theirs === VERSION) return;
-  const isOlder = isNewerProgramVersion(theirs, VERSION);
-  const differs = `This command is starrocks-ha ${VERSION}, but the repository has ${theirs}.`;
-  const align = isOlder ? `install ${theirs} as you installed this one` : `update it with ${quoteCommand('update')}`;
-  const hint = `Run the repository's version with \`${npmCall}\`, or ${align}.`;
+  const repositoryVersion = program && versionClaimedBy(program);
+  if (repositoryVersion === null || repositoryVersion === VERSION) return;
+
+  const isOlder = isNewerProgramVersion(repositoryVersion, VERSION);
+  const mismatchSentence = `This command is starrocks-ha ${VERSION}, but the repository has ${repositoryVersion}.`;
+  const howToAlign = isOlder
+    ? `install ${repositoryVersion} as you installed this one`
+    : `update it with ${quoteCommand('update')}`;
+  const hint = `Run the repository's version with \`${npmCall}\`, or ${howToAlign}.`;
+
   if (isOlder && !onlyReads)
-    throw new DeployError({ code: 'E_OTHER_VERSION', message: `${differs} Nothing was done.`, hint });
-  printNotice(`warning: ${differs} ${hint}`);
+    throw new DeployError({ code: 'E_OTHER_VERSION', message: `${mismatchSentence} Nothing was done.`, hint });
+
+  printNotice(`warning: ${mismatchSentence} ${hint}`);
   if (onlyReads || yes === true || !canPromptUser() || (await askYesNo(`Go on with ${VERSION}?`))) return;
   throw new DeployError({ code: 'E_OTHER_VERSION', message: 'Nothing was done.', hint });
 }

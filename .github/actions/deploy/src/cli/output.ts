@@ -22,18 +22,19 @@ export class LineSplitter extends Writable {
   #partialLine = '';
 
   constructor(take: (line: string) => void | Promise<void>) {
-    const text = new StringDecoder('utf8');
+    const decoder = new StringDecoder('utf8');
     super({
       write: (chunk, _encoding, done) => {
-        const lines = (this.#partialLine + text.write(chunk)).split('\n');
+        const lines = (this.#partialLine + decoder.write(chunk)).split('\n');
         this.#partialLine = lines.pop() ?? '';
-        if (this.#partialLine.length > MAX_LINE_LENGTH) lines.push(this.#partialLine.slice(0, MAX_LINE_LENGTH));
-        this.#partialLine =
-          this.#partialLine.length > MAX_LINE_LENGTH ? this.#partialLine.slice(MAX_LINE_LENGTH) : this.#partialLine;
+        if (this.#partialLine.length > MAX_LINE_LENGTH) {
+          lines.push(this.#partialLine.slice(0, MAX_LINE_LENGTH));
+          this.#partialLine = this.#partialLine.slice(MAX_LINE_LENGTH);
+        }
         takeEachLine(lines, take).then(() => done(), done);
       },
       final: done => {
-        const last = this.#partialLine + text.end();
+        const last = this.#partialLine + decoder.end();
         takeEachLine(last === '' ? [] : [last], take).then(() => done(), done);
       },
     });
@@ -42,22 +43,24 @@ export class LineSplitter extends Writable {
 
 async function takeEachLine(lines: readonly string[], take: (line: string) => void | Promise<void>): Promise<void> {
   for (const line of lines) {
-    const slow = take(line);
-    if (slow !== undefined) await slow;
+    const pending = take(line);
+    if (pending !== undefined) await pending;
   }
 }
 
 /** One promise for each full stream, shared by all writers. It resolves when the stream has drained. */
-const catchingUp = new Map<NodeJS.WriteStream, Promise<void>>();
+const drainPromises = new Map<NodeJS.WriteStream, Promise<void>>();
 
 /** Writes, and returns a promise if the stream is full. A closed pipe (`| head`) also ends the wait. */
-export function writeWithBackpressure(to: NodeJS.WriteStream, text: string): void | Promise<void> {
-  if (to.write(text)) return undefined;
-  const there = catchingUp.get(to);
-  if (there !== undefined) return there;
-  const done = new Promise<void>(resolve => {
-    to.once('drain', resolve).once('close', resolve);
-  }).then(() => void catchingUp.delete(to));
-  catchingUp.set(to, done);
-  return done;
+export function writeWithBackpressure(stream: NodeJS.WriteStream, text: string): void | Promise<void> {
+  if (stream.write(text)) return undefined;
+
+  const pendingDrain = drainPromises.get(stream);
+  if (pendingDrain !== undefined) return pendingDrain;
+
+  const drained = new Promise<void>(resolve => {
+    stream.once('drain', resolve).once('close', resolve);
+  }).then(() => void drainPromises.delete(stream));
+  drainPromises.set(stream, drained);
+  return drained;
 }

@@ -27,9 +27,9 @@ const lacksItsAddress = ({ conditionResults }: ExaminedMachine): boolean =>
  * their declared address: SSH may have led to a gateway.
  */
 export const fixableProblems = ({ machines }: MachineCheckResults): AutoFixableCheck[] =>
-  machines.flatMap(one =>
-    one.machine.lock === null && !lacksItsAddress(one)
-      ? autoFixableChecksOfHost(one.host.address, one.conditionResults)
+  machines.flatMap(examined =>
+    examined.machine.lock === null && !lacksItsAddress(examined)
+      ? autoFixableChecksOfHost(examined.host.address, examined.conditionResults)
       : [],
   );
 
@@ -43,37 +43,45 @@ type Preparer = Pick<MachineExaminer, 'look' | 'make' | 'recordWarnings'>;
  */
 export async function prepareMachines(
   examiner: Preparer,
-  seen: MachineCheckResults,
+  results: MachineCheckResults,
   { yes = false, fix = false }: { readonly yes?: boolean; readonly fix?: boolean },
 ): Promise<MachineCheckResults | null> {
-  const lacking = fixableProblems(seen).filter(({ result }) => fix || result.name !== OWN_FOLDERS_ARE_CLOSED.name);
-  if (lacking.length === 0) return null;
-
-  const tooSmall = seen.machines.flatMap(({ conditionResults }) =>
-    conditionResults.filter(({ code }) => code === 'E_MEMORY'),
+  const checksToFix = fixableProblems(results).filter(
+    ({ result }) => fix || result.name !== OWN_FOLDERS_ARE_CLOSED.name,
   );
-  if (tooSmall[0] !== undefined) {
-    printNotice(`No machine was prepared. ${tooSmall[0].says} ${tooSmall[0].todo}.`);
+  if (checksToFix.length === 0) return null;
+
+  const memoryFailure = results.machines
+    .flatMap(({ conditionResults }) => conditionResults)
+    .find(({ code }) => code === 'E_MEMORY');
+  if (memoryFailure !== undefined) {
+    printNotice(`No machine was prepared. ${memoryFailure.says} ${memoryFailure.todo}.`);
     return null;
   }
 
-  const hosts = hostsToPrepare(lacking);
+  const hosts = hostsToPrepare(checksToFix);
   const machines = plural(hosts.length, 'machine');
   printNotice(`To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRangeText(hosts)})`}:`);
-  for (const line of proposedFixLines(lacking)) printNotice(line);
-  if (!yes && !canPromptUser())
+  for (const line of proposedFixLines(checksToFix)) printNotice(line);
+
+  if (!yes && !canPromptUser()) {
     printNotice('Nothing was changed: nobody can answer here. `--yes` agrees to these changes.');
-  if (!yes && !(canPromptUser() && (await askYesNo(`Make these changes on ${machines}, as root?`)))) return null;
+    return null;
+  }
+  if (!yes && !(await askYesNo(`Make these changes on ${machines}, as root?`))) return null;
+
   printNotice('Working. Packages may take a few minutes …');
-  const failures = new Map<string, string[]>();
-  const done = await Promise.all(
-    seen.machines.map(one => prepareOne(examiner, one, { fixableChecks: lacking, hostsByError: failures })),
+  const hostsByError = new Map<string, string[]>();
+  const appliedFixes = await Promise.all(
+    results.machines.map(machine => applyFixes(examiner, machine, { fixableChecks: checksToFix, hostsByError })),
   );
-  const notes = [...failures].map(([message, places]) => newNote({ severity: 'error', places, message }));
+
+  const notes = [...hostsByError].map(([message, places]) => newNote({ severity: 'error', places, message }));
   for (const line of notes.flatMap(note => renderNoteForTerminal(note, 'never'))) printNotice(line);
   for (const text of examiner.recordWarnings()) printNotice(`warning: ${text}`);
-  const fixed = new Set(done.flat());
-  const opened = seen.machines.filter(({ host }) => fixed.has(key(host.address, FIREWALL_LETS_MACHINES_IN.name)));
+
+  const fixed = new Set(appliedFixes.flat());
+  const opened = results.machines.filter(({ host }) => fixed.has(fixKey(host.address, FIREWALL_LETS_MACHINES_IN.name)));
   for (const line of leftToOpenLines(opened)) printNotice(line);
   return examineUntilSettled(examiner, fixed);
 }
@@ -84,25 +92,25 @@ function leftToOpenLines(opened: readonly ExaminedMachine[]): string[] {
     const vrrp = host.tools?.some(({ name }) => name === KEEPALIVED) ? ['VRRP between the proxies'] : [];
     return { address: host.address, ports: [...portsForClients(fleet.desired, host), ...vrrp].join(', ') };
   });
-  const lines = [...groupBy(needs, ({ ports }) => ports)].flatMap(([ports, alike]) =>
-    wrapText(`${ports} on ${addressRangeText(alike.map(({ address }) => address))}`, 2),
+  const lines = [...groupBy(needs, ({ ports }) => ports)].flatMap(([ports, machines]) =>
+    wrapText(`${ports} on ${addressRangeText(machines.map(({ address }) => address))}`, 2),
   );
-  return lines.length === 0
-    ? []
-    : ['Nothing was opened to clients. Open these ports for their addresses yourself:', ...lines];
+  if (lines.length === 0) return [];
+
+  return ['Nothing was opened to clients. Open these ports for their addresses yourself:', ...lines];
 }
 
 const NO_DOWNLOAD_HINT =
   " The machine must reach Docker's repository. If it cannot, install Docker from a mirror by hand.";
 
-const key = (host: string, check: string): string => `${host} ${check}`;
+const fixKey = (host: string, check: string): string => `${host} ${check}`;
 
 /**
  * Applies the fixes that one machine needs.
- * @param of.failures collects the addresses of the machines by error text
+ * @param hostsByError collects the addresses of the machines by error text
  * @returns a key (address and condition) for each fix that succeeded
  */
-async function prepareOne(
+async function applyFixes(
   examiner: Preparer,
   machine: ExaminedMachine,
   {
@@ -111,27 +119,40 @@ async function prepareOne(
   }: { readonly fixableChecks: readonly AutoFixableCheck[]; readonly hostsByError: Map<string, string[]> },
 ): Promise<string[]> {
   const { address } = machine.host;
-  const done: string[] = [];
+  const appliedFixes: string[] = [];
+
   for (const { result } of fixableChecks.filter(({ host }) => host === address)) {
     const error = await examiner.make(machine, result.changes, result.todo);
-    const text = `${result.todo}: ${error?.split('\n').slice(-3).join(' ')}${/^curl: /m.test(error ?? '') ? NO_DOWNLOAD_HINT : ''}`;
-    if (error === null) done.push(key(address, result.name));
-    else hostsByError.set(text, [...(hostsByError.get(text) ?? []), address]);
+    if (error === null) {
+      appliedFixes.push(fixKey(address, result.name));
+      continue;
+    }
+
+    const lastLines = error.split('\n').slice(-3).join(' ');
+    const text = `${result.todo}: ${lastLines}${/^curl: /m.test(error) ? NO_DOWNLOAD_HINT : ''}`;
+    hostsByError.set(text, [...(hostsByError.get(text) ?? []), address]);
   }
-  return done;
+  return appliedFixes;
 }
 
 /**
  * Milliseconds to wait before each check of the fixes. Some fixes take seconds to work, such as a clock's time sync.
  */
-const PAUSES = [0, 3000, 10_000];
+const PAUSES_MS = [0, 3000, 10_000];
 
-async function examineUntilSettled(examiner: Preparer, done: ReadonlySet<string>): Promise<MachineCheckResults> {
-  for (const pause of PAUSES.slice(0, -1)) {
+async function examineUntilSettled(
+  examiner: Preparer,
+  appliedFixes: ReadonlySet<string>,
+): Promise<MachineCheckResults> {
+  for (const pause of PAUSES_MS.slice(0, -1)) {
     await sleep(pause);
-    const seen = await examiner.look();
-    if (!fixableProblems(seen).some(({ host, result }) => done.has(key(host, result.name)))) return seen;
+    const results = await examiner.look();
+    const isUnsettled = fixableProblems(results).some(({ host, result }) =>
+      appliedFixes.has(fixKey(host, result.name)),
+    );
+    if (!isUnsettled) return results;
   }
-  await sleep(PAUSES.at(-1));
+
+  await sleep(PAUSES_MS.at(-1));
   return examiner.look();
 }

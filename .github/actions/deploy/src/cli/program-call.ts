@@ -27,15 +27,21 @@ export const shellOfCall = ({ env }: Pick<ProgramCall, 'env'>): ShellFamily =>
 export function wordsThatStartProgram({ file, command, env, isInRepository }: ProgramCall): string | null {
   const script = env['npm_lifecycle_event'] || undefined;
   if (env['GITHUB_ACTIONS'] === 'true' || (script !== undefined && script !== 'npx')) return null;
+
   const name = basename(file);
   const shell = shellOfCall({ env });
+
   // The npm scripts start these two files. So does the wrapper that pnpm, or npm on Windows, installs in place of a link.
   if (name === 'index.cjs' || name === 'main.ts')
     return script === undefined && /node_modules.starrocks-ha\b/.test(file) ? 'starrocks-ha' : null;
+
   // npx leaves no command on the PATH, and `npx starrocks-ha` would download a stranger's package of that name.
-  if (script === 'npx')
-    return isInRepository || command === 'init' || command === 'migrate' ? null : shellLine([file], shell);
+  if (script === 'npx') {
+    const hasNpmScripts = isInRepository || command === 'init' || command === 'migrate';
+    return hasNpmScripts ? null : shellLine([file], shell);
+  }
   if (name.endsWith('.cjs')) return shellLine(['node', file], shell);
+
   const isOnPath = env['PATH']?.split(delimiter).some(folder => resolve(folder) === dirname(file));
   return shellLine([isOnPath === true ? name : file], shell);
 }

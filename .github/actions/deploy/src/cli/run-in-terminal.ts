@@ -43,19 +43,22 @@ export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: R
   const options = await withReason(mode, given);
   nameSharedSecrets(mode, options);
   if (VERB_DESCRIPTIONS[mode].kind !== 'observe') await warnIfGitIsMissing();
+
   for (;;) {
-    const { shownPlan, isGiven } = await consent(mode, options, hooks);
+    const { shownPlan, isGiven } = await askForConsent(mode, options, hooks);
     if (!isGiven) {
-      // `consent` has already printed the plan as text, so only `--json` still needs output.
+      // `askForConsent` has already printed the plan as text, so only `--json` still needs output.
       if (options.json === true) printReport(shownPlan, options);
       return shownPlan;
     }
+
     const report = await runWithProgress(mode, options, approvalOf(shownPlan));
     // The run needs steps that the plan did not show, so show the new plan and ask again.
-    const more = shownPlan !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
+    const needsNewConsent = shownPlan !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
     if (options.json !== true) printReport(withoutWarningsOfPlan(report, shownPlan), options);
-    else if (!more) printReport(report, options);
-    if (!more) {
+    else if (!needsNewConsent) printReport(report, options);
+
+    if (!needsNewConsent) {
       if (options.json !== true && exitCodeOfReport(report) === 0) await hooks.afterSuccess?.(options);
       return report;
     }
@@ -82,6 +85,7 @@ async function withReason(mode: Verb, options: TerminalOptions): Promise<Termina
   const isMissing =
     (VERB_DESCRIPTIONS[mode].needsReason === true || options.ignoreWindow === true) && reason.trim() === '';
   if (!isMissing || dryRun === true || yes === true || !canPromptUser()) return options;
+
   const typed = await askLine('Why? The record of the run keeps the reason: ', '--reason TEXT');
   return typed ? { ...options, reason: typed } : options;
 }
@@ -102,30 +106,31 @@ type Consent =
   | { readonly isGiven: false; readonly shownPlan: RunReport };
 
 /** Shows the plan and asks the user to confirm it. Without a terminal, consent counts as given, so scripts go on. */
-async function consent(mode: Verb, options: TerminalOptions, { plan, afterConsent }: RunHooks): Promise<Consent> {
-  if (
-    VERB_DESCRIPTIONS[mode].confirmationQuestion === undefined ||
-    options.dryRun === true ||
-    options.yes === true ||
-    !canPromptUser()
-  )
+async function askForConsent(mode: Verb, options: TerminalOptions, { plan, afterConsent }: RunHooks): Promise<Consent> {
+  const hasQuestion = VERB_DESCRIPTIONS[mode].confirmationQuestion !== undefined;
+  if (!hasQuestion || options.dryRun === true || options.yes === true || !canPromptUser())
     return { isGiven: true, shownPlan: null };
+
   // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
   requireReasonIfManualRun(await runInputFromCliOptions(mode, options), process.env);
   const shownPlan = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
-  const refused = isPlanRefused(shownPlan);
+  const isRefused = isPlanRefused(shownPlan);
+
   // With nothing to do, no question is needed: the run only verifies the cluster.
-  if (!refused && shownPlan.waves.length === 0 && !hasWorkToApprove(shownPlan)) {
+  if (!isRefused && shownPlan.waves.length === 0 && !hasWorkToApprove(shownPlan)) {
     await afterConsent?.();
     return { isGiven: true, shownPlan };
   }
+
   (options.json === true ? process.stderr : process.stdout).write(reportText(shownPlan, options));
-  if (refused) return { isGiven: false, shownPlan };
+  if (isRefused) return { isGiven: false, shownPlan };
+
   const question = wrapText(confirmationQuestion(shownPlan), 0).join('\n');
   if ((await confirmSharedPassword(shownPlan, options)) && (await askYesNo(question))) {
     await afterConsent?.();
     return { isGiven: true, shownPlan };
   }
+
   process.stderr.write('Nothing was changed.\n');
   return { isGiven: false, shownPlan };
 }
@@ -182,13 +187,15 @@ export const terminalColour = (): ColourMode => (process.stdout.isTTY && !proces
 export async function runWithProgress(mode: Verb, options: TerminalOptions, approved = ''): Promise<RunReport> {
   const view = progressView(terminalColour());
   setProgressHiderForPrompts(() => view.hide());
-  const ticking = setInterval(() => view.tick(), FRAMES_MS);
+  const frameTimer = setInterval(() => view.tick(), FRAMES_MS);
+
   const cancel = new AbortController();
-  const stop = () => {
+  const onSignal = () => {
     view.print('cancelled: no new step starts, and running steps have a few seconds to finish');
     cancel.abort();
   };
-  process.once('SIGINT', stop).once('SIGTERM', stop);
+  process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
+
   try {
     const input = {
       ...(await runInputFromCliOptions(mode, options)),
@@ -203,8 +210,8 @@ export async function runWithProgress(mode: Verb, options: TerminalOptions, appr
   } finally {
     setProgressHiderForPrompts(() => () => undefined);
     view.done();
-    clearInterval(ticking);
-    process.removeListener('SIGINT', stop).removeListener('SIGTERM', stop);
+    clearInterval(frameTimer);
+    process.removeListener('SIGINT', onSignal).removeListener('SIGTERM', onSignal);
   }
 }
 
@@ -243,8 +250,10 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
   };
 }
 
-export const exitCodeOfOutcome = (outcome: RunOutcome): number =>
-  isFailedOutcome(outcome) ? 1 : outcome === 'differs' ? 2 : 0;
+export function exitCodeOfOutcome(outcome: RunOutcome): number {
+  if (isFailedOutcome(outcome)) return 1;
+  return outcome === 'differs' ? 2 : 0;
+}
 
 export const exitCodeOfReport = (report: RunReport): number => exitCodeOfOutcome(withoutChangesOnTime(report).outcome);
 
@@ -252,28 +261,31 @@ function progressView(colour: ColourMode): ProgressView {
   const { stderr } = process;
   const write = (text: string) => void stderr.write(text);
   if (!stderr.isTTY) return createLogProgressView({ write });
+
   // A terminal of unknown size reports 0.
   const size = () => ({ columns: stderr.columns || 80, rows: stderr.rows || 24 });
   return createLiveProgressView({ write, size, now: () => performance.now(), colour });
 }
 
-type OwnParts = Pick<CommandDefinition, 'group'> &
+type CommandOverrides = Pick<CommandDefinition, 'group'> &
   Partial<Pick<CommandDefinition, 'npmScriptDocs' | 'onlyReads' | 'declareOptions' | 'run'>>;
 
 /**
  * Defines the CLI command for one of the cluster operations in `VERB_DESCRIPTIONS`, such as `deploy` or `status`. The
- * command gets the standard options and action, unless `own` overrides them.
+ * command gets the standard options and action, unless `overrides` has others.
  */
-export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefinition {
+export function defineClusterCommand(verb: Verb, overrides: CommandOverrides): CommandDefinition {
   const { summary, kind } = VERB_DESCRIPTIONS[verb];
   if (kind === 'change')
     return {
       name: verb,
       summary,
       run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, options),
-      ...own,
-      declareOptions: command => fitOptionsToVerb(verb, (own.declareOptions ?? addMutatingCommandOptions)(command)),
+      ...overrides,
+      declareOptions: command =>
+        fitOptionsToVerb(verb, (overrides.declareOptions ?? addMutatingCommandOptions)(command)),
     };
+
   return {
     name: verb,
     summary,
@@ -282,7 +294,7 @@ export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefiniti
     declareOptions: command =>
       withReportOptions(command).addOption(new Option('--dry-run', 'changes nothing as it is').hideHelp()),
     run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, { ...options, dryRun: false }),
-    ...own,
+    ...overrides,
   };
 }
 

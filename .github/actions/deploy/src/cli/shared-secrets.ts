@@ -22,7 +22,7 @@ interface SharedSecrets {
   readonly cluster: string;
   /** The variables that this run reads, and that may have been set for another cluster. */
   readonly variables: readonly string[];
-  /** The one of them with the password that this verb may set; null if that has a variable of its own. */
+  /** The variable among them with the password that this verb may set; null if that password has a variable of its own. */
   readonly passwordVariable: string | null;
 }
 
@@ -31,22 +31,28 @@ const readCompiled = (generated: string): ClusterJson | null =>
 
 /** Returns null in a repository with one cluster, and if every secret of this run is the cluster's own. */
 function findSharedSecrets(mode: Verb, { generated, newPasswordEnv }: ClusterChoice): SharedSecrets | null {
-  const others = findClusters(repositoryRootOf(generated)).filter(
-    one => resolve(one.generatedFolder) !== resolve(generated),
+  const otherClusters = findClusters(repositoryRootOf(generated)).filter(
+    location => resolve(location.generatedFolder) !== resolve(generated),
   );
-  const cluster = others.length === 0 ? null : readCompiled(generated);
+  const cluster = otherClusters.length === 0 ? null : readCompiled(generated);
   if (cluster === null) return null;
-  const ofOthers = others
+
+  const variablesOfOthers = otherClusters
     .flatMap(({ generatedFolder }) => readCompiled(generatedFolder) ?? [])
     .flatMap(secretVariablesOf);
-  const common = new Set([DEFAULT_PASSWORD_VARIABLE, ...ofOthers].flatMap(name => [name, newPasswordEnvName(name)]));
-  const { password_env: current } = cluster;
-  const next =
-    current !== null && VERB_DESCRIPTIONS[mode].setsPassword ? (newPasswordEnv ?? newPasswordEnvName(current)) : null;
-  const variables = [...secretVariablesOf(cluster), ...(next === null ? [] : [next])].filter(
-    name => common.has(name) && process.env[name] && variableInUse(name, cluster, process.env) === name,
+  const sharedNames = new Set(
+    [DEFAULT_PASSWORD_VARIABLE, ...variablesOfOthers].flatMap(name => [name, newPasswordEnvName(name)]),
   );
-  const passwordVariable = variables.find(name => name === (next ?? current)) ?? null;
+
+  const { password_env: currentPassword } = cluster;
+  const setsPassword = currentPassword !== null && VERB_DESCRIPTIONS[mode].setsPassword;
+  const newPassword = setsPassword ? (newPasswordEnv ?? newPasswordEnvName(currentPassword)) : null;
+
+  const isReadFromSharedName = (name: string): boolean =>
+    sharedNames.has(name) && Boolean(process.env[name]) && variableInUse(name, cluster, process.env) === name;
+  const variablesOfRun = [...secretVariablesOf(cluster), ...(newPassword === null ? [] : [newPassword])];
+  const variables = variablesOfRun.filter(isReadFromSharedName);
+  const passwordVariable = variables.find(name => name === (newPassword ?? currentPassword)) ?? null;
   return variables.length === 0 ? null : { cluster: cluster.cluster, variables, passwordVariable };
 }
 
@@ -55,6 +61,7 @@ export function nameSharedSecrets(mode: Verb, choice: ClusterChoice): void {
   const { kind, appliesWholeClusterYaml, setsPassword } = VERB_DESCRIPTIONS[mode];
   const shared = kind === 'change' ? findSharedSecrets(mode, choice) : null;
   if (shared === null) return;
+
   const { cluster, variables, passwordVariable } = shared;
   const maySet = passwordVariable !== null && (appliesWholeClusterYaml || setsPassword);
   printNotice(
@@ -73,8 +80,10 @@ export async function confirmSharedPassword(plan: RunReport, choice: ClusterChoi
     plan.waves.some(({ steps }) => steps.some(({ action }) => action === 'password' || action === 'user'));
   const variable = setsPassword ? findSharedSecrets(plan.mode, choice)?.passwordVariable : null;
   if (!variable) return true;
+
   const question = `${plan.cluster} is about to get the password in ${variable}, which may be that of another cluster. Use it?`;
   if (await askYesNo(wrapText(question, 0).join('\n'))) return true;
+
   printNotice(`Set ${ownVariableName(variable, plan.cluster)}, or unset ${variable} to be asked for the password.`);
   return false;
 }

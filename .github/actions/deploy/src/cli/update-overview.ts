@@ -19,6 +19,7 @@ export function updateOverview(update: ShownUpdate, extent: 'warnings' | 'all ch
     extent === 'all changes'
       ? changelogLines(withoutBeforeYouUpdate(changelog))
       : ['', '--dry-run also lists what is fixed and what is new.'];
+
   return [
     `starrocks-ha ${fromVersion} → ${toVersion}${checksumSentence === '' ? '' : ` (${checksumSentence})`}`,
     ...fileLines(plan),
@@ -61,6 +62,7 @@ function blockLines(block: Token, indent = 0): string[] {
   if (block.type === 'space') return [];
   if (block.type === 'code' || block.type === 'table') return block.raw.trimEnd().split('\n');
   if (block.type !== 'list') return wrapText(plainText(block), indent);
+
   return block.items.flatMap(({ tokens }: Tokens.ListItem) => {
     const [first = '', ...rest] = tokens.flatMap(part => blockLines(part, indent + 2));
     return [`${' '.repeat(indent)}- ${first.trimStart()}`, ...rest];
@@ -71,6 +73,7 @@ function blockLines(block: Token, indent = 0): string[] {
 function plainText(token: Token): string {
   const parts = 'tokens' in token ? token.tokens : undefined;
   if (parts === undefined) return token.raw.replace(/\s*\n\s*/g, ' ');
+
   const text = parts.map(plainText).join('');
   return token.type === 'link' && token.href !== text ? `${text} (${token.href})` : text;
 }

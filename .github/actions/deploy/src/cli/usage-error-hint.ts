@@ -16,19 +16,25 @@ export function withUsageHint(error: string, program: Command): string {
 
 function usageErrorHint(error: string, program: Command): string {
   const [name, ...words] = program.args;
-  const command = program.commands.find(one => one.name() === name);
+  const command = program.commands.find(candidate => candidate.name() === name);
   if (command === undefined) return '';
+
   const hasExtraWord = error.startsWith('error: too many arguments');
   if (givesValueToSwitch(hasExtraWord ? words.join(' ') : error, command))
     return 'A switch takes no value: write it alone, or leave it out.\n';
   if (!hasExtraWord) return '';
+
   if (words.some(word => /^(?!-)\p{Dash}/u.test(word))) return 'An option begins with two hyphens, not with a dash.\n';
+
   if (meansMachines(words, command)) {
     const addresses = command.args.every(isIpAddress) ? command.args.join(',') : 'ADDRESS';
     return `To choose machines, write \`${name} --hosts ${addresses}\`.\n`;
   }
-  if (command.options.some(option => option.required && words.some(word => word.split('=')[0] === option.long)))
-    return "Put a text with spaces in quotes, and only commas into an option's list.\n";
+
+  const hasOptionWithValue = command.options.some(
+    option => option.required && words.some(word => word.split('=')[0] === option.long),
+  );
+  if (hasOptionWithValue) return "Put a text with spaces in quotes, and only commas into an option's list.\n";
   return command.registeredArguments.length === 0
     ? ''
     : `Run \`${name}\` once for each, or put a name with spaces in quotes.\n`;

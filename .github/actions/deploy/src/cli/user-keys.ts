@@ -30,7 +30,7 @@ import {
 } from './key-sources.ts';
 import { USER_ROUTES } from './user-routes.ts';
 
-let last: { readonly source: string; readonly keys: Promise<Keyring> } | null = null;
+let lastLookup: { readonly source: string; readonly keys: Promise<Keyring> } | null = null;
 
 /**
  * Finds the SSH keys of the person at the terminal: the file `identity`, else SSH_PRIVATE_KEY, else those that
@@ -40,23 +40,26 @@ let last: { readonly source: string; readonly keys: Promise<Keyring> } | null = 
  * @throws DeployError E_NO_KEY, E_KEY_FORMAT
  */
 export function loadUserSshKeys(identity: string | undefined, cluster?: string): Promise<Keyring> {
-  const inUse = (name: string): string =>
+  const nameInUse = (name: string): string =>
     cluster === undefined ? name : variableInUse(name, { cluster }, process.env);
-  const variables = { key: inUse('SSH_PRIVATE_KEY'), passphrase: inUse(PASSPHRASE_VARIABLE) };
+  const variables = { key: nameInUse('SSH_PRIVATE_KEY'), passphrase: nameInUse(PASSPHRASE_VARIABLE) };
+
   const source = JSON.stringify([identity, variables]);
-  if (last?.source !== source) last = { source, keys: findKeys(identity, variables) };
-  return last.keys;
+  if (lastLookup?.source !== source) lastLookup = { source, keys: findKeys(identity, variables) };
+  return lastLookup.keys;
 }
 
 async function findKeys(
   identity: string | undefined,
   variables: { key: string; passphrase: string },
 ): Promise<Keyring> {
-  const given = process.env[variables.key];
-  if (identity === undefined && given)
-    return onlyThese(new Keyring([await loadChosenKey(given, variables.key, variables.passphrase)]));
+  const keyText = process.env[variables.key];
+  if (identity === undefined && keyText)
+    return forEveryServer(new Keyring([await loadChosenKey(keyText, variables.key, variables.passphrase)]));
+
   const agent = await listAgentAt(defaultAgentSocket());
-  if (identity !== undefined) return onlyThese(await loadIdentity(identity, agent));
+  if (identity !== undefined) return forEveryServer(await loadIdentity(identity, agent));
+
   const usual = await loadDefaultKeys(agent).catch((error: unknown) => {
     // The file may name keys for each machine.
     if (error instanceof DeployError && existsSync(sshConfigPath())) return error;
@@ -71,7 +74,7 @@ const withSshConfig = (
   keysFor: (server: SshDestination) => Promise<Keyring>,
 ): Keyring => new Keyring(keys, unusableKeyDescriptions, { routes: USER_ROUTES, keysFor });
 
-const onlyThese = (chosen: Keyring): Keyring => withSshConfig(chosen, async () => chosen);
+const forEveryServer = (chosen: Keyring): Keyring => withSshConfig(chosen, async () => chosen);
 
 /**
  * Loads the key that `--identity` names. If that file is a public key or is encrypted, and ssh-agent has the same key,
@@ -81,10 +84,14 @@ async function loadIdentity(file: string, { socketPath, publicKeys }: ListedAgen
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw noKeyError(`The private key ${file} cannot be read: ${error.code ?? error}.`);
   });
+
   const publicKey = publicKeyOf(text) ?? (await readPublicKeyBeside(file)) ?? parsePublicKeyLine(text);
-  const held = publicKeys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
-  const locked = parsePublicKeyLine(text) !== null || needsPassphrase(text, null);
-  const key = held !== undefined && locked ? loginKeyFromSshAgent(socketPath, held) : await loadChosenKey(text, file);
+  const agentKey = publicKeys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
+  const isPublicOrEncrypted = parsePublicKeyLine(text) !== null || needsPassphrase(text, null);
+  const key =
+    agentKey !== undefined && isPublicOrEncrypted
+      ? loginKeyFromSshAgent(socketPath, agentKey)
+      : await loadChosenKey(text, file);
   return new Keyring([key], unsupportedKeysBeside([file]));
 }
 
@@ -92,32 +99,34 @@ async function loadIdentity(file: string, { socketPath, publicKeys }: ListedAgen
  * Loads the user's keys in OpenSSH's order: those in both ssh-agent and ~/.ssh, then the agent's other keys, then those
  * that only ~/.ssh has.
  */
-async function loadDefaultKeys({ socketPath, publicKeys: keys }: ListedAgent): Promise<Keyring> {
+async function loadDefaultKeys({ socketPath, publicKeys: agentKeys }: ListedAgent): Promise<Keyring> {
   const paths = DEFAULT_KEY_FILES.map(name => join(homedir(), '.ssh', name));
-  const read = await Promise.all(paths.map(path => readKeyFile(path).catch((error: unknown) => error)));
-  const files = read.filter(one => one instanceof PrivateKeyFile);
-  const holds = (own: PrivateKeyFile, key: Buffer) => own.publicKey?.equals(key) === true;
-  const usable = keys.filter(isSupportedKey);
+  const readings = await Promise.all(paths.map(path => readKeyFile(path).catch((error: unknown) => error)));
+  const files = readings.filter(reading => reading instanceof PrivateKeyFile);
   // Read the .pub files too: an agent that stores private keys itself leaves only the public key in ~/.ssh.
-  const publicKeys = await Promise.all(paths.map(readPublicKeyBeside));
-  const inBoth = usable.filter(key =>
-    [...publicKeys, ...files.map(file => file.publicKey)].some(own => own?.equals(key)),
-  );
+  const publicKeysBeside = await Promise.all(paths.map(readPublicKeyBeside));
+  const publicKeysOnDisk = [...publicKeysBeside, ...files.map(file => file.publicKey)];
+
+  const usableAgentKeys = agentKeys.filter(isSupportedKey);
+  const inBoth = usableAgentKeys.filter(key => publicKeysOnDisk.some(onDisk => onDisk?.equals(key)));
+  const onlyInAgent = usableAgentKeys.filter(key => !inBoth.includes(key));
+  const onlyOnDisk = files.filter(file => !usableAgentKeys.some(key => file.publicKey?.equals(key) === true));
   const ordered = [
-    ...[...inBoth, ...usable.filter(key => !inBoth.includes(key))].map(key => loginKeyFromSshAgent(socketPath, key)),
-    ...files
-      .filter(file => !usable.some(key => holds(file, key)))
-      // Try key files with an unknown public key last, because offering one means asking for its passphrase first.
-      .toSorted((a, b) => Number(a.publicKey === null) - Number(b.publicKey === null)),
+    ...[...inBoth, ...onlyInAgent].map(key => loginKeyFromSshAgent(socketPath, key)),
+    // Try key files with an unknown public key last, because offering one means asking for its passphrase first.
+    ...onlyOnDisk.toSorted((a, b) => Number(a.publicKey === null) - Number(b.publicKey === null)),
   ];
+
   const unusable = [
-    ...new Set(keys.filter(key => !isSupportedKey(key)).map(describeAgentKey)),
+    ...new Set(agentKeys.filter(key => !isSupportedKey(key)).map(describeAgentKey)),
+
     ...unsupportedKeysBeside(paths),
   ];
   if (ordered.length > 0) return new Keyring(ordered, unusable);
-  const damaged = read.find(one => one instanceof DeployError);
+
+  const keyFileError = readings.find(reading => reading instanceof DeployError);
   throw (
-    damaged ??
+    keyFileError ??
     noKeyError(
       `No SSH key was found: SSH_PRIVATE_KEY is empty, ssh-agent offers no key, and ~/.ssh has no id_ed25519, id_ecdsa or id_rsa.${unsupportedSshKeysSentence(unusable)}`,
     )

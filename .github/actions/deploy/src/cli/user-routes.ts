@@ -13,8 +13,9 @@ const ATTENDED_SECONDS = 60;
 const terminal = new Semaphore(1);
 
 /** `ssh` asks on the terminal itself, also while standard input is a pipe. */
-const attend: AttendProxy = (name, wait, login) => {
+const attendProxy: AttendProxy = (name, wait, login) => {
   if (process.stderr.isTTY !== true) return login(wait);
+
   const show = (text: string) => void process.stderr.write(text.split('\n').map(escapeOutputLine).join('\n'));
   return terminal.run(() =>
     withProgressHidden(() => {
@@ -26,7 +27,7 @@ const attend: AttendProxy = (name, wait, login) => {
 
 /** The routes of the person at the terminal. The plan and the deploy of one command share their logins to jump hosts. */
 export const USER_ROUTES = new SshRoutes(
-  attend,
+  attendProxy,
   sentence => void withProgressHidden(async () => printNotice(`warning: ${escapeControlCharacters(sentence)}`)),
 );
 
