@@ -78,6 +78,7 @@ export async function runAsAction(): Promise<void> {
       failJob(error);
       return appendJobSummary(failureSummary(error.problem));
     }
+
     // The launcher explains the crash of a program that a tool has changed.
     if (process.hasUncaughtExceptionCaptureCallback()) throw error;
     // Print the error as node would, but escape lines that the runner would take for commands.
@@ -93,7 +94,7 @@ function failureSummary(problem: Problem): string {
 }
 
 /** The modes that change no machine. */
-const MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
+const OFFLINE_MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
   ['check', runCheckMode],
   ['review', runReviewMode],
   ['compile', runCompile],
@@ -104,25 +105,31 @@ const MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
 ]);
 
 async function runMode(mode: string): Promise<void> {
-  const verb = VERB_NAMES.find(one => one === mode);
+  const verb = VERB_NAMES.find(name => name === mode);
   setOutputs({ 'needs-approval': verb !== undefined && asksForApproval(verb) });
   if (verb !== undefined || mode === 'check') {
     warnOfOutdatedWorkflows();
     warnOfCodeOwners(mode);
     warnOfWindowSchedule();
   }
-  const offline = MODES.get(mode);
-  if (offline !== undefined) return offline();
+
+  const runOfflineMode = OFFLINE_MODES.get(mode);
+  if (runOfflineMode !== undefined) return runOfflineMode();
   if (verb === undefined)
-    throw invalidInputError('mode', `must be one of ${[...MODES.keys(), ...VERB_NAMES].join(', ')}`);
+    throw invalidInputError('mode', `must be one of ${[...OFFLINE_MODES.keys(), ...VERB_NAMES].join(', ')}`);
+
   adviseOnCluster(clusterFromStepInputs().clusterYamlPath);
   if (booleanInput('skip-until-set-up') && secretInput('ssh-key') === null) return reportMissingKey();
+
   const input = runInputFromActionInputs(verb);
   if (verb === 'restore' && input.what === '') return showBackups(input);
   if (asksForApproval(verb)) checkApprovalRequest(input, untrimmedInput('cluster-name'), process.env);
 
-  const due = booleanInput('only-waiting') ? await limitToWaitingSteps(input) : input;
-  if (due !== null) await runOnMachines(due.dryRun || isReadOnlyVerb(verb) ? due : await authorized(due));
+  const dueInput = booleanInput('only-waiting') ? await limitToWaitingSteps(input) : input;
+  if (dueInput === null) return;
+
+  const changesNothing = dueInput.dryRun || isReadOnlyVerb(verb);
+  await runOnMachines(changesNothing ? dueInput : await withAuthorization(dueInput));
 }
 
 /** GitHub shows annotations on the summary page of the run. */
@@ -140,7 +147,7 @@ function warnOfCodeOwners(mode: string): void {
 }
 
 /** Adds who has allowed this run. @throws DeployError E_NOT_ALLOWED */
-async function authorized(input: ClusterCommandInput): Promise<ClusterCommandInput> {
+async function withAuthorization(input: ClusterCommandInput): Promise<ClusterCommandInput> {
   const request = { ...input, clusterFolder: stepInput('cluster-name'), operators: readOperators() };
   const { statement, warnings } = await authorizeChange(request, process.env);
   printToJobLog(`${statement}\n`);
@@ -151,12 +158,11 @@ async function authorized(input: ClusterCommandInput): Promise<ClusterCommandInp
 /** Says how to set up a cluster that has never had a key. @throws DeployError E_INPUT if it had one, or may have had */
 async function reportMissingKey(): Promise<void> {
   const { env } = process;
-  const [token, repository, folder] = [
-    secretInput('github-token'),
-    env['GITHUB_REPOSITORY'],
-    stepInput('cluster-name'),
-  ];
+  const token = secretInput('github-token');
+  const repository = env['GITHUB_REPOSITORY'];
+  const folder = stepInput('cluster-name');
   if (token === null || repository === undefined) throw missingKeyError();
+
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const wasSetUp = await wasClusterSetUp(github, folder).catch(error => {
     throw error instanceof DeployError
@@ -164,6 +170,7 @@ async function reportMissingKey(): Promise<void> {
       : error;
   });
   if (wasSetUp) throw missingKeyError('Earlier runs have reached this cluster.');
+
   const { clusterYamlPath, generatedFolder } = clusterFromStepInputs();
   const steps = await missingSetupSteps(github, {
     features: await fetchRepositoryFeatures(github, repository, defaultGitHubServer(env)),
@@ -175,6 +182,7 @@ async function reportMissingKey(): Promise<void> {
     hasPassword: secretInput('starrocks-password') !== null,
     isSelfHosted: env['RUNNER_ENVIRONMENT'] === 'self-hosted',
   });
+
   await appendJobSummary(notSetUpSummary(clusterYamlPath, steps));
   annotateJob([
     {
@@ -190,6 +198,7 @@ async function reportMissingKey(): Promise<void> {
 async function showBackups(input: ClusterCommandInput): Promise<void> {
   if (!input.dryRun || asksForApproval(input.mode))
     throw invalidInputError('what', 'is empty: name a database, a table as sales.orders, or all');
+
   const text = backupContentsText(await listBackups(input, process.env), input.restoreSource ?? '');
   printToJobLog(`${text}\n`);
   await appendJobSummary([`## 📄 ${DRY_RUN_HEADING}`, ...codeFence(text.split('\n')), ''].join('\n'));
@@ -204,36 +213,42 @@ async function runOnMachines(input: ClusterCommandInput): Promise<void> {
   // Write the report files and the output `report` before the first change, so that a run that is killed without
   // warning still leaves an artifact.
   const saveProvisionalReport = async (report: RunReport) => setOutputs({ report: await writeReportFiles(report) });
-  const run = (wanted: ClusterCommandInput) =>
-    dispatchClusterCommand(wanted, { env: process.env, onProgress, signal: cancel.signal, saveProvisionalReport });
+
+  const run = (runInput: ClusterCommandInput) =>
+    dispatchClusterCommand(runInput, { env: process.env, onProgress, signal: cancel.signal, saveProvisionalReport });
+
   await checkTaskIsApproved(input, run);
   const report = await run(input);
+
   printToJobLog(sentenceForJobLog(renderRunAsPlainText(report, 'never')));
-  await publish(report, input);
+  await publishReport(report, input);
   // After a cancellation, exit at once: unfinished operations would keep the process alive until the runner kills it.
   if (cancel.signal.aborted) process.exit();
 }
 
-async function publish(report: RunReport, input: ClusterCommandInput): Promise<void> {
+async function publishReport(report: RunReport, input: ClusterCommandInput): Promise<void> {
   annotateJob(runAnnotations(report));
-  const changed = report.hosts.filter(host => host.outcome === 'applied' || host.outcome === 'planned');
+  const changedHosts = report.hosts.filter(host => host.outcome === 'applied' || host.outcome === 'planned');
   const outcomes = Object.fromEntries(report.hosts.map(host => [host.address, host.outcome]));
   const isRequest = asksForApproval(report.mode);
   const purpose = purposeOfJob(input, report);
   const approval = isRequest ? approvalOfDryRun(report) : report.approval;
+
   setOutputs({
     report: await writeReportFiles(report, purpose),
     changed: VERB_DESCRIPTIONS[report.mode].isPreview ? hasWorkToApprove(report) : hasChanges(report),
-    'changed-hosts': JSON.stringify(changed.map(host => host.address)),
+    'changed-hosts': JSON.stringify(changedHosts.map(host => host.address)),
     'plan-digest': report.plan_digest ?? '',
     approval: approval === null ? '' : encodeApproval(approval),
     outcome: report.outcome,
     'host-outcomes': JSON.stringify(outcomes),
     interruption: report.interruption === undefined ? '' : interruptionText(report.interruption),
   });
+
   await appendJobSummary(jobSummary(report, JOB_SUMMARY_LIMIT, purpose));
   // A machine that does not answer must not keep the others from being repaired.
-  if (isRequest ? isPlanRefused(report) : failsWorkflowJob(report)) failJob(runResultSentence(report));
+  const hasFailed = isRequest ? isPlanRefused(report) : failsWorkflowJob(report);
+  if (hasFailed) failJob(runResultSentence(report));
   if (VERB_DESCRIPTIONS[report.mode].watchesDrift) await keepDriftIssue(withoutChangesOnTime(report));
 }
 
@@ -244,6 +259,7 @@ async function publish(report: RunReport, input: ClusterCommandInput): Promise<v
 async function keepDriftIssue(report: RunReport): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) return;
+
   try {
     printToJobLog(`${await publishDriftIssue(report, token, process.env)}\n`);
   } catch (error) {
@@ -255,21 +271,25 @@ async function keepDriftIssue(report: RunReport): Promise<void> {
 /** Sets the step outputs that list the changed clusters. The workflow uses them as the matrix of its next job. */
 async function outputTouchedClusters(): Promise<void> {
   const declared = repositoryClusters('.');
-  const all = await clustersChangedSinceLastSuccess(declared, secretInput('github-token'), process.env);
-  const names = (some: typeof all) => JSON.stringify(some.map(({ folderName }) => folderName ?? ''));
+  const changed = await clustersChangedSinceLastSuccess(declared, secretInput('github-token'), process.env);
+  const folderNamesJson = (clusters: typeof changed) =>
+    JSON.stringify(clusters.map(({ folderName }) => folderName ?? ''));
   setOutputs({
-    clusters: names(all),
-    'backed-up': names(all.filter(hasBackupConfigured)),
-    'in-window': names(all.filter(isWindowOpen)),
+    clusters: folderNamesJson(changed),
+    'backed-up': folderNamesJson(changed.filter(hasBackupConfigured)),
+    'in-window': folderNamesJson(changed.filter(isWindowOpen)),
   });
-  printToJobLog(all.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(all)}\n`);
-  const unchanged = declared.filter(one => !all.includes(one));
+  printToJobLog(changed.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(changed)}\n`);
+
+  const unchanged = declared.filter(cluster => !changed.includes(cluster));
   if (unchanged.length > 0)
     await appendJobSummary(
       `Left out, as unchanged since the last successful run: ${escapeMarkdown(clusterListText(unchanged))}.\n`,
     );
-  const withoutBackup = all.filter(one => !hasBackupConfigured(one));
-  if (withoutBackup.length > 0 && process.env['GITHUB_WORKFLOW_REF']?.includes('/backup.yml@'))
+
+  const withoutBackup = changed.filter(cluster => !hasBackupConfigured(cluster));
+  const isBackupWorkflow = process.env['GITHUB_WORKFLOW_REF']?.includes('/backup.yml@');
+  if (withoutBackup.length > 0 && isBackupWorkflow)
     await appendJobSummary(
       `Left out, for lack of \`backup\` in the cluster file: ${escapeMarkdown(clusterListText(withoutBackup))}.\n`,
     );
@@ -278,6 +298,7 @@ async function outputTouchedClusters(): Promise<void> {
 async function runCompile(): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) throw invalidInputError('github-token', 'is empty');
+
   const { isPushed, markdown } = await compileBranch({ token, program: runningProgramPath() }, process.env);
   setOutputs({ changed: isPushed });
   printToJobLog(`${markdown}\n`);
@@ -288,10 +309,11 @@ async function runCompile(): Promise<void> {
 async function runUpdate(): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) throw invalidInputError('github-token', 'is empty');
+
   try {
-    const done = await openSelfUpdatePullRequest(readKnownHostsPathInput(), token, process.env);
-    printToJobLog(`${done}\n`);
-    await appendJobSummary(`${done}\n`);
+    const resultSentence = await openSelfUpdatePullRequest(readKnownHostsPathInput(), token, process.env);
+    printToJobLog(`${resultSentence}\n`);
+    await appendJobSummary(`${resultSentence}\n`);
   } catch (error) {
     // GitHub notifies a person of a failed job, and nobody of a warning. So the job fails for a damaged or forged release,
     // and for a release that it could not offer. A look that finds no release only warns, or it would fail every week.
@@ -320,14 +342,15 @@ export async function publishDriftIssue(report: RunReport, token: string, env: P
   const repository = env['GITHUB_REPOSITORY'];
   if (repository === undefined) return 'No issue was updated, because this is not a workflow run.';
   if (report.outcome === 'locked') return 'The issue was not updated, because another run is changing the cluster.';
+
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const now = new Date().toISOString();
-  const farewell = `Nothing differs now${report.run === null ? '' : ` (${report.run})`}.`;
-  const done = await syncIssue(
+  const closingComment = `Nothing differs now${report.run === null ? '' : ` (${report.run})`}.`;
+  const result = await syncIssue(
     github,
     driftIssueHtmlMarker(report.cluster),
     before => driftIssueWithAlert(report, before, readOperators()?.logins ?? [], now),
-    farewell,
+    closingComment,
   );
-  return `The drift issue: ${done}.`;
+  return `The drift issue: ${result}.`;
 }

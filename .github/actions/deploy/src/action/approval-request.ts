@@ -15,7 +15,7 @@ import { invalidInputError } from './job.ts';
 
 /**
  * Refuses a request before anybody is asked to approve it.
- * @param folder the input `cluster-name` with its blanks, as the workflow has put it into the names of environments
+ * @param folder the input `cluster-name` with its spaces, as the workflow has put it into the names of environments
  * @throws DeployError E_INPUT, E_NO_REASON
  */
 export function checkApprovalRequest(input: ClusterCommandInput, folder: string, env: ProcessEnvironment): void {
@@ -28,8 +28,8 @@ export function checkApprovalRequest(input: ClusterCommandInput, folder: string,
 
 /** Returns the lines of the job summary that show the approver all that was asked for. */
 export function approvalRequestLines(input: ClusterCommandInput, actor: string): string[] {
-  const { before: beforeRebootCommand, ...others } = verbInputsOf(input);
-  const lines = Object.entries(others).flatMap(([name, value]) => (value === '' ? [] : [`${name}: ${value}`]));
+  const { before: beforeRebootCommand, ...otherInputs } = verbInputsOf(input);
+  const lines = Object.entries(otherInputs).flatMap(([name, value]) => (value === '' ? [] : [`${name}: ${value}`]));
   return [
     `${escapeMarkdown(actor)} asks for an approval of \`${input.mode}\`.`,
     ...codeFence(wrapWithoutLoss(lines)),
@@ -66,7 +66,8 @@ export async function checkTaskIsApproved(
 ): Promise<void> {
   const approved = decodeApproval(input.encodedApproval);
   if (approved?.tree !== NOT_PLANNED) return;
-  const now = await run({ ...input, dryRun: true });
-  if (approvalOfDryRun(now).digest === approved.digest) return;
-  throw new DeployError(outdatedApprovalProblem(`This is not what was approved: ${runResultSentence(now)}`));
+
+  const currentPlan = await run({ ...input, dryRun: true });
+  if (approvalOfDryRun(currentPlan).digest === approved.digest) return;
+  throw new DeployError(outdatedApprovalProblem(`This is not what was approved: ${runResultSentence(currentPlan)}`));
 }

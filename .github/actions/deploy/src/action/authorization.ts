@@ -42,38 +42,45 @@ export async function authorizeChange(request: ChangeRequest, env: ProcessEnviro
   const environment = environmentOfCluster(request.clusterFolder);
   const approvers = github && runId ? await nullOnDeployError(fetchApprovers(github, runId, environment)) : null;
   const approval = approvalSentence(approvers, attempt);
-  // Only a workflow on the default branch has a schedule. Its actor is whoever edited that last.
+
+  // Only a workflow on the default branch has a schedule. Its actor is the person who last edited that schedule.
   const isScheduled = env['GITHUB_EVENT_NAME'] === 'schedule' && attempt === '1';
   if (isScheduled) return { statement: `Started by the schedule. ${approval}`, warnings: [] };
+
   const actor = actorOfAttempt(env);
   const startedBy = (role: string): string => `Started by ${actor || 'an unknown user'}${role}. ${approval}`;
   const isApproved = approvers !== null && approvers.length > 0;
-  const refuse = (message: string, hint: string) =>
+  const refusal = (message: string, hint: string) =>
     new DeployError({ code: 'E_NOT_ALLOWED', message: `${message} ${startedBy('')} Nothing was changed.`, hint });
+
   if (operators !== null) {
     const mistakes = mistakesInOperators(operators);
     const warnings = [...mistakes, ...(github === null ? [] : await unreviewedMainWarnings(github))];
+
     // A workflow on any branch can start a run, or run one again, in the name of a bot.
     const isDeployAfterMerge = mode === 'deploy' && env['GITHUB_EVENT_NAME'] === 'push' && attempt === '1';
     const isListedPerson = (login: string): boolean => isOperator(operators, login) && !isBotLogin(login);
-    if (isDeployAfterMerge ? isOperator(operators, actor) : isListedPerson(actor))
-      return { statement: startedBy(', an operator'), warnings };
+    const isStartedByOperator = isDeployAfterMerge ? isOperator(operators, actor) : isListedPerson(actor);
+    if (isStartedByOperator) return { statement: startedBy(', an operator'), warnings };
     // Of several approvers, any may be the one of this attempt.
     if (isApproved && approvers.every(isListedPerson)) return { statement: startedBy(''), warnings };
+
     const advice = `Ask one to read the plan and choose "Re-run all jobs". ${OPERATORS_FILE} on main lists ${operators.logins.join(', ') || 'nobody'}.`;
-    throw refuse(
+    throw refusal(
       `An operator must start or approve ${mode}.${isOperator(operators, actor) ? ' A bot counts only for the deploy after a merge.' : ''}`,
       [...(operators.misnamedFile === undefined ? [advice] : []), ...mistakes].join(' '),
     );
   }
+
   if (isApproved) return { statement: startedBy(''), warnings: [] };
   const warnings = [
     `${approval} Without reviewers, everybody with write access can run ${mode}. List the people who may in ${OPERATORS_FILE}.`,
   ];
+
   if (beforeRebootCommand.trim() === '') return { statement: startedBy(''), warnings };
   if (github !== null && (await isAdministrator(github, actor)))
     return { statement: startedBy(', an administrator'), warnings };
-  throw refuse(
+  throw refusal(
     '`before` runs a command as root, so it needs an approval, an operator, or somebody whom GitHub confirms as an administrator.',
     `Ask an administrator of the repository to start it, or add your name to ${OPERATORS_FILE} on main.`,
   );
@@ -94,12 +101,13 @@ function approvalSentence(approvers: readonly string[] | null, attempt: string):
 async function unreviewedMainWarnings(github: GitHub): Promise<string[]> {
   const rules = await nullOnDeployError(fetchRulesOfMain(github));
   if (rules === null || requiresCodeOwnerReview(rules)) return [];
-  const isOpen =
+
+  const isUnreviewed =
     rules.some(({ type }) => type === 'pull_request') ||
     (await nullOnDeployError(github.get<{ readonly protected: boolean }>('branches/main')))?.protected === false;
-  return isOpen
-    ? [
-        `No ruleset of main requires a review from code owners, so a writer can merge a program that runs with the SSH key. ${quoteCommand('doctor --github')} prints the rule.`,
-      ]
-    : [];
+  if (!isUnreviewed) return [];
+
+  return [
+    `No ruleset of main requires a review from code owners, so a writer can merge a program that runs with the SSH key. ${quoteCommand('doctor --github')} prints the rule.`,
+  ];
 }

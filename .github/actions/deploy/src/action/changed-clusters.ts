@@ -14,14 +14,17 @@ import { fetchWorkflowRuns } from '../remote/github/workflow-runs.ts';
  * @param token may read the runs of the workflow (`actions: read`)
  */
 export async function clustersChangedSinceLastSuccess(
-  all: readonly ClusterLocation[],
+  clusters: readonly ClusterLocation[],
   token: string | null,
   env: ProcessEnvironment,
 ): Promise<readonly ClusterLocation[]> {
-  if (all.length < 2 || env['GITHUB_EVENT_NAME'] !== 'push') return all;
+  if (clusters.length < 2 || env['GITHUB_EVENT_NAME'] !== 'push') return clusters;
+
   const commits = await commitsSinceLastSuccess(token, env);
   const paths = commits === null ? null : await pathsChangedSince(commits);
-  return paths === null ? all : all.filter(cluster => paths.some(path => changedFileAffectsCluster(path, cluster)));
+  return paths === null
+    ? clusters
+    : clusters.filter(cluster => paths.some(path => changedFileAffectsCluster(path, cluster)));
 }
 
 /**
@@ -41,6 +44,7 @@ export function changedFileAffectsCluster(path: string, { folderName }: Pick<Clu
 export function hasBackupConfigured({ generatedFolder }: Pick<ClusterLocation, 'generatedFolder'>): boolean {
   const file = join(generatedFolder, 'cluster.json');
   if (!existsSync(file)) return false;
+
   const { cluster } = readClusterJson(readFileSync(file, 'utf8'));
   return cluster === null || cluster.backup !== undefined;
 }
@@ -49,12 +53,14 @@ export function hasBackupConfigured({ generatedFolder }: Pick<ClusterLocation, '
 async function commitsSinceLastSuccess(token: string | null, env: ProcessEnvironment): Promise<string[] | null> {
   const { GITHUB_REPOSITORY: repository, GITHUB_WORKFLOW_REF: workflow } = env;
   if (token === null || repository === undefined || workflow === undefined) return null;
+
   // GITHUB_WORKFLOW_REF looks like `acme/infra/.github/workflows/deploy.yml@refs/heads/main`.
   const file = basename(workflow.split('@')[0] ?? '');
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
+
   const runs = (await nullOnDeployError(fetchWorkflowRuns(github, file))) ?? [];
-  const at = runs.findIndex(({ conclusion }) => conclusion === 'success');
-  return at === -1 ? null : runs.slice(0, at + 1).map(({ head_sha }) => head_sha);
+  const lastSuccessIndex = runs.findIndex(({ conclusion }) => conclusion === 'success');
+  return lastSuccessIndex === -1 ? null : runs.slice(0, lastSuccessIndex + 1).map(({ head_sha }) => head_sha);
 }
 
 /**
@@ -63,8 +69,9 @@ async function commitsSinceLastSuccess(token: string | null, env: ProcessEnviron
  * @returns null if main no longer has all `commits`, as after a force push
  */
 async function pathsChangedSince(commits: readonly string[]): Promise<string[] | null> {
-  const lost = await runProgram('git', ['rev-list', '-1', ...commits, '^HEAD', '--']);
-  if (lost.exitCode !== 0 || lost.stdout !== '') return null;
+  const missingCommit = await runProgram('git', ['rev-list', '-1', ...commits, '^HEAD', '--']);
+  if (missingCommit.exitCode !== 0 || missingCommit.stdout !== '') return null;
+
   // `--no-renames` lists both paths of a moved file, because the cluster in its old folder has changed too.
   const format = ['--format=', '--name-only', '--no-renames', '--diff-merges=first-parent', '-z'];
   const { exitCode, stdout } = await runProgram('git', ['log', ...format, `${commits.at(-1)}..HEAD`, '--']);

@@ -20,19 +20,22 @@ import { baseOfPullRequest, readPullRequestEvent } from './pull-request-event.ts
 export async function runCheckMode(): Promise<void> {
   const folder = await ReportFolder.open('check');
   const base = await readBase();
-  const checked: GeneratedFolderDiff[] = [];
+
+  const diffs: GeneratedFolderDiff[] = [];
   const errors = operatorErrors();
   for (const cluster of clusterFilesToProcess(allClustersIfNoneSelected())) {
     linkAdviceToCluster(cluster.clusterYamlPath, await readPullRequestEvent(process.env));
-    const found = await checkCluster(cluster, base);
-    checked.push(found);
-    errors.push(...(await secretErrors(found, cluster, base)));
+    const diff = await checkCluster(cluster, base);
+    diffs.push(diff);
+    errors.push(...(await secretErrors(diff, cluster, base)));
   }
-  const whole = checked.map(({ patch }) => patch).join('');
-  const patch = whole === '' ? '' : await folder.write('generated.patch', whole);
-  const changed = checked.some(isStale);
+
+  const wholePatch = diffs.map(({ patch }) => patch).join('');
+  const patch = wholePatch === '' ? '' : await folder.write('generated.patch', wholePatch);
+  const changed = diffs.some(isStale);
   for (const error of errors) failJob(error);
-  const outcome = changed || checked.some(isInvalid) || errors.length > 0 ? 'failed' : 'converged';
+
+  const outcome = changed || diffs.some(isInvalid) || errors.length > 0 ? 'failed' : 'converged';
   setOutputs({ changed, outcome, patch, report: folder.path });
 }
 
@@ -40,13 +43,16 @@ export async function runCheckMode(): Promise<void> {
 async function readBase(): Promise<string | null> {
   const event = await readPullRequestEvent(process.env);
   if (stepInput('base') === '' && event.baseCommit === '') return null;
+
   const base = await baseOfPullRequest(stepInput('base'), event);
   return (await hasCommit('.', base)) ? base : null;
 }
 
 /** Returns the reasons why main must not get this list of operators. A repository without CODEOWNERS only gets a warning. */
 function operatorErrors(): string[] {
-  const [operators, gap] = [readOperators(), readCodeOwnersGap()];
+  const operators = readOperators();
+  const gap = readCodeOwnersGap();
+
   if (operators?.misnamedFile !== undefined) return mistakesInOperators(operators);
   return gap?.kind === 'stale' ? [codeOwnersGapSentence(gap)] : [];
 }
@@ -62,30 +68,35 @@ async function secretErrors(
 ): Promise<string[]> {
   const gaps = compiled === null ? [] : secretGapsOf(compiled.clusterJson, readOurWorkflows('.'));
   if (gaps.length === 0) return [];
+
   const paths = [clusterYamlPath, ...gaps.map(({ path }) => path)];
   const isUntouched =
     base !== null && (await runProgram('git', ['diff', '--quiet', base, '--', ...paths])).exitCode === 0;
+
   annotateJob(secretGapAnnotations(gaps, isUntouched ? 'warning' : 'error'));
   await appendJobSummary(secretGapsSummary(gaps, clusterYamlPath));
   return isUntouched ? [] : [`The workflows ${secretGapsClause(gaps)}. The summary has the lines to add.`];
 }
 
 const isStale = ({ differences }: GeneratedFolderDiff): boolean => differences.length > 0;
-const isInvalid = ({ diagnostics }: GeneratedFolderDiff): boolean => diagnostics.some(one => one.severity === 'error');
+const isInvalid = ({ diagnostics }: GeneratedFolderDiff): boolean =>
+  diagnostics.some(diagnostic => diagnostic.severity === 'error');
 
 async function checkCluster(
   { clusterYamlPath, generatedFolder }: ClusterFiles,
   base: string | null,
 ): Promise<GeneratedFolderDiff> {
-  const found =
+  const diff =
     base === null
       ? { ...(await diffGeneratedFolder(clusterYamlPath, generatedFolder)), forgery: null }
       : await diffGeneratedSinceCommit(base, clusterYamlPath, generatedFolder);
-  annotateJob(checkAnnotations(found, clusterYamlPath));
-  await appendJobSummary(checkSummary(found, clusterYamlPath, generatedFolder));
-  if (isInvalid(found)) failJob(`${clusterYamlPath} has errors; see the annotations.`);
-  else if (found.forgery !== null) failJob(problemText(found.forgery));
-  else if (isStale(found))
+
+  annotateJob(checkAnnotations(diff, clusterYamlPath));
+  await appendJobSummary(checkSummary(diff, clusterYamlPath, generatedFolder));
+  if (isInvalid(diff)) failJob(`${clusterYamlPath} has errors; see the annotations.`);
+  else if (diff.forgery !== null) failJob(problemText(diff.forgery));
+  else if (isStale(diff))
     failJob(`${generatedFolder} does not match ${clusterYamlPath}. Run ${quoteCommand('compile')} and commit it.`);
-  return found;
+
+  return diff;
 }

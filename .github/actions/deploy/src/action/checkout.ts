@@ -15,13 +15,15 @@ export async function gitInCheckout(
   const env = Object.fromEntries([
     ...Object.entries(process.env),
     ['GIT_CONFIG_COUNT', String(pairs.length)],
-    ...pairs.flatMap(([key, value], at) => [
-      [`GIT_CONFIG_KEY_${at}`, key],
-      [`GIT_CONFIG_VALUE_${at}`, value],
+    ...pairs.flatMap(([key, value], index) => [
+      [`GIT_CONFIG_KEY_${index}`, key],
+      [`GIT_CONFIG_VALUE_${index}`, value],
     ]),
   ]);
+
   const { exitCode, stdout, stderr } = await runProgram('git', words, { env });
   if (exitCode === 0) return stdout.trimEnd();
+
   throw new DeployError({
     code: 'E_GIT',
     message: `git ${words[0]} failed: ${stderr.trim()}`,

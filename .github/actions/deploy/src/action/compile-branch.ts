@@ -44,30 +44,40 @@ interface CompiledBranch {
  * @throws DeployError E_CONFLICT, E_INVALID_CLUSTER, E_GIT, E_GITHUB…
  */
 export async function compileBranch({ token, program }: CompileJob, env: ProcessEnvironment): Promise<CompiledBranch> {
-  const untouched = (why: string): CompiledBranch => ({ isPushed: false, markdown: `Nothing was committed: ${why}.` });
+  const notCommitted = (reason: string): CompiledBranch => ({
+    isPushed: false,
+    markdown: `Nothing was committed: ${reason}.`,
+  });
   const event = await readPullRequestEvent(env);
-  if (event.isFork) return untouched('the branch is in a fork');
+  if (event.isFork) return notCommitted('the branch is in a fork');
+
   const branch = event.headBranch || (env['GITHUB_REF_NAME'] ?? MAIN);
   const head = event.headCommit || (await git(['rev-parse', 'HEAD']));
-  const [base, origin] = [event.baseBranch || MAIN, originOf(token, env)];
-  const plain = await commitCompiled(head, program, base);
-  if (plain === null) return untouched('generated/ is up to date');
+  const base = event.baseBranch || MAIN;
+  const origin = originOf(token, env);
+
+  const compiled = await commitCompiled(head, program, base);
+  if (compiled === null) return notCommitted('generated/ is up to date');
+
   // A push would also bring back a branch that was deleted, or commits that a force push has dropped.
-  if ((await origin.tipOf(branch)) !== head) return untouched('the branch has changed since this run began');
+  if ((await origin.tipOf(branch)) !== head) return notCommitted('the branch has changed since this run began');
   if (branch === MAIN) return { isPushed: true, markdown: await proposeForMain(head, token, env) };
+
   const committed = (note = ''): CompiledBranch => ({
     isPushed: true,
     markdown: `generated/ is committed. ${note}${howToStartChecks(env)}`,
   });
-  if (!plain.hadConflicts) {
-    await origin.push(plain.commit, branch);
+  if (!compiled.hadConflicts) {
+    await origin.push(compiled.commit, branch);
     return committed();
   }
+
   // "Rebase and merge" would replay the commits that conflict. Where they are only ours, new ones take their place.
   const start = await withoutOwnCommits(head, base);
-  const anew = start === head ? null : await commitCompiled(start, program, base);
-  if (anew?.hadConflicts === false && (await origin.replace(anew.commit, branch, head))) return committed();
-  await origin.push(plain.commit, branch);
+  const recompiled = start === head ? null : await commitCompiled(start, program, base);
+  if (recompiled?.hadConflicts === false && (await origin.replace(recompiled.commit, branch, head))) return committed();
+
+  await origin.push(compiled.commit, branch);
   return committed(
     `Earlier commits of this branch conflict with ${base}, so merge or squash it: "Rebase and merge" cannot work. `,
   );
@@ -89,17 +99,21 @@ async function commitCompiled(start: string, program: string, base: string): Pro
   const baseRef = remoteRef(base);
   const isBehind = (await git(['diff', '--name-only', `HEAD...${baseRef}`, '--', ...INPUTS_OF_COMPILE])) !== '';
   const conflicts = isBehind ? await beginMerge(baseRef) : [];
+
   const folders = repositoryClusters('.').map(({ generatedFolder }) => generatedFolder);
-  const byHand = conflicts.filter(path => !folders.some(folder => path.startsWith(`${folder}/`)));
-  if (byHand.length > 0) throw conflictError(base, byHand);
+  const unresolvable = conflicts.filter(path => !folders.some(folder => path.startsWith(`${folder}/`)));
+  if (unresolvable.length > 0) throw conflictError(base, unresolvable);
   if (folders.length === 0) return null;
+
   const hadConflicts = conflicts.length > 0;
   if (hadConflicts) await stageCompiled(program, folders);
   if (isBehind) await git(['commit', '--quiet', '--message', `Merge ${base}`], BOT);
+
   // The check believes only the digests of the base.
-  const wanted = folders.map(folder => `${folder}/${DIGESTS_FILE}`);
-  const digests = lines(await git(['ls-tree', '--name-only', baseRef, '--', ...wanted]));
+  const digestPaths = folders.map(folder => `${folder}/${DIGESTS_FILE}`);
+  const digests = nonEmptyLines(await git(['ls-tree', '--name-only', baseRef, '--', ...digestPaths]));
   if (digests.length > 0) await git(['checkout', '--quiet', baseRef, '--', ...digests]);
+
   await stageCompiled(program, folders);
   const hasChanges = (await git(['diff', '--cached', '--name-only'])) !== '';
   if (hasChanges) await git(['commit', '--quiet', '--message', SUBJECT], BOT);
@@ -107,7 +121,7 @@ async function commitCompiled(start: string, program: string, base: string): Pro
 }
 
 const remoteRef = (branch: string): string => `refs/remotes/origin/${branch}`;
-const lines = (text: string): string[] => text.split('\n').filter(line => line !== '');
+const nonEmptyLines = (text: string): string[] => text.split('\n').filter(line => line !== '');
 
 async function stageCompiled(program: string, folders: readonly string[]): Promise<void> {
   const { exitCode, stderr } = await runOtherRelease(program, ['compile']);
@@ -117,8 +131,9 @@ async function stageCompiled(program: string, folders: readonly string[]): Promi
       message: `Nothing was committed, because the compile failed:\n${stderr}`,
       hint: 'Fix that on the branch.',
     });
+
   // A first CODEOWNERS is for an operator to commit, and does not belong into somebody's unrelated pull request.
-  const owners = lines(await git(['ls-files', '--', ...CODE_OWNERS_FILES]));
+  const owners = nonEmptyLines(await git(['ls-files', '--', ...CODE_OWNERS_FILES]));
   await git(['add', '--all', '--force', '--', ...folders, ...owners]);
 }
 
@@ -127,7 +142,8 @@ async function withoutOwnCommits(head: string, base: string): Promise<string> {
   const log = await git(['log', '--first-parent', '--format=%ce %P%x09%s', `${remoteRef(base)}..${head}`]);
   const subjects = [SUBJECT, `Merge ${base}`, `Merge ${base}, and compile cluster.yaml`];
   let start = head;
-  for (const line of lines(log)) {
+
+  for (const line of nonEmptyLines(log)) {
     const [, committer, parent = start, subject = ''] = /^(\S*) (\w+).*?\t(.*)$/.exec(line) ?? [];
     if (committer !== BOT['user.email'] || !subjects.includes(subject)) break;
     start = parent;
@@ -184,7 +200,9 @@ const contentOfCommit = (commit: string): Promise<string> => git(['log', '-1', '
 /** Each commit of main gets a branch of its own, so that no branch is ever overwritten. */
 async function proposeForMain(head: string, token: string, env: ProcessEnvironment): Promise<string> {
   const { GITHUB_REPOSITORY: repository = '', GITHUB_SERVER_URL: server = 'https://github.com' } = env;
-  const [branch, origin] = [`starrocks-ha/compile-${head.slice(0, 12)}`, originOf(token, env)];
+  const branch = `starrocks-ha/compile-${head.slice(0, 12)}`;
+  const origin = originOf(token, env);
+
   if ((await origin.tipOf(branch)) === '') await origin.push('HEAD', branch);
   // Every writer can create this branch first, and could then approve a pull request that bears the bot's name.
   else if ((await origin.contentOf(branch)) !== (await contentOfCommit('HEAD')))
@@ -193,13 +211,14 @@ async function proposeForMain(head: string, token: string, env: ProcessEnvironme
       message: `The branch ${branch} holds something else than the compile of ${MAIN}, so no pull request was opened.`,
       hint: 'Delete that branch, and run this workflow again.',
     });
+
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
-  const last = await lastPullRequest(github, repository.split('/')[0] ?? '', branch);
+  const lastPull = await lastPullRequest(github, repository.split('/')[0] ?? '', branch);
   const body = `generated/ on main is not up to date, so deploys are refused until this is merged. ${howToStartChecks(env)}`;
   try {
     const number =
-      last?.state === 'open'
-        ? last.number
+      lastPull?.state === 'open'
+        ? lastPull.number
         : await openPullRequest(github, { title: SUBJECT, body, head: branch, base: MAIN });
     return `[Pull request ${number}](${server}/${repository}/pull/${number}) brings generated/ up to date. ${howToStartChecks(env)}`;
   } catch (error) {

@@ -13,33 +13,35 @@ import { booleanInput, invalidInputError, secretInput, stepInput } from './job.t
 /** The files of a cluster in the checkout. */
 export type ClusterFiles = Pick<ClusterLocation, 'clusterYamlPath' | 'generatedFolder'>;
 
-const atTop = (): ClusterFiles => ({
+const filesAtTop = (): ClusterFiles => ({
   clusterYamlPath: clusterLocation('.', null).clusterYamlPath,
   generatedFolder: 'generated',
 });
 
 /** Returns the files that the step's inputs name. The default is the cluster in the repository's root folder. */
 const namedFiles = (): ClusterFiles => ({
-  clusterYamlPath: stepInput('cluster') || atTop().clusterYamlPath,
-  generatedFolder: stepInput('generated') || atTop().generatedFolder,
+  clusterYamlPath: stepInput('cluster') || filesAtTop().clusterYamlPath,
+  generatedFolder: stepInput('generated') || filesAtTop().generatedFolder,
 });
 
 /** Returns the one cluster that the step is about. */
 export function clusterFromStepInputs(): ClusterFiles {
-  const [files, name] = [namedFiles(), stepInput('cluster-name')];
+  const files = namedFiles();
+  const name = stepInput('cluster-name');
+
   // If the repository has clusters only in subfolders, call `clusterNamed` even without a name, because its error lists
   // the clusters to choose from.
-  const isNone =
-    isDeepStrictEqual(files, atTop()) && !existsSync(files.clusterYamlPath) && findClusters('.').length > 0;
-  return name !== '' || isNone ? clusterNamed(name, repositoryClusters('.')) : files;
+  const hasOnlySubfolders =
+    isDeepStrictEqual(files, filesAtTop()) && !existsSync(files.clusterYamlPath) && findClusters('.').length > 0;
+  return name !== '' || hasOnlySubfolders ? clusterNamed(name, repositoryClusters('.')) : files;
 }
 
 /** Returns every cluster of the repository. Returns [] if the step's inputs select one cluster, or if there is none. */
 export const allClustersIfNoneSelected = (): readonly ClusterLocation[] =>
-  isDeepStrictEqual(namedFiles(), atTop()) && stepInput('cluster-name') === '' ? repositoryClusters('.') : [];
+  isDeepStrictEqual(namedFiles(), filesAtTop()) && stepInput('cluster-name') === '' ? repositoryClusters('.') : [];
 
-export const clusterFilesToProcess = (all: readonly ClusterLocation[]): readonly ClusterFiles[] =>
-  all.length === 0 ? [clusterFromStepInputs()] : all;
+export const clusterFilesToProcess = (clusters: readonly ClusterLocation[]): readonly ClusterFiles[] =>
+  clusters.length === 0 ? [clusterFromStepInputs()] : clusters;
 
 export const readKnownHostsPathInput = (): string => stepInput('known-hosts') || KNOWN_HOSTS_FILE;
 
@@ -58,12 +60,14 @@ function recoveryInputs(): Pick<ClusterCommandInput, 'hosts' | 'what' | 'lostHos
   const what = stepInput('what');
   if (what !== '' && what !== 'accept-loss')
     throw invalidInputError('what', 'must be empty or accept-loss for recover');
+
   return { hosts: [], what: '', lostHosts: stepInput('hosts'), acceptsLoss: what !== '' };
 }
 
 export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
   const privateKey = secretInput('ssh-key');
   if (privateKey === null) throw missingKeyError();
+
   const { clusterYamlPath, generatedFolder } = clusterFromStepInputs();
   return {
     mode,

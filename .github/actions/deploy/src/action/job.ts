@@ -54,7 +54,7 @@ export function stepInput(name: InputName): string {
   return text === '' ? '' : readInputValue(INPUT_KINDS[name], text, `The input ${name}`);
 }
 
-/** Returns an input with the blanks at its ends. */
+/** Returns an input with the spaces at its ends. */
 export const untrimmedInput = (name: InputName): string => core.getInput(name, { trimWhitespace: false });
 
 /** Returns a secret input, and hides its value in the log of the job. */
@@ -67,10 +67,10 @@ export function secretInput(name: InputName): string | null {
 
 export const booleanInput = (name: InputName): boolean => stepInput(name) === 'true';
 
-export const invalidInputError = (name: string, what: string): DeployError =>
+export const invalidInputError = (name: string, flaw: string): DeployError =>
   new DeployError({
     code: 'E_INPUT',
-    message: `The input ${name} ${what}.`,
+    message: `The input ${name} ${flaw}.`,
     hint: 'See action.yml for what each input takes.',
   });
 
@@ -80,9 +80,10 @@ export function setOutputs(outputs: Readonly<Record<string, string | boolean>>):
 
 export const printToJobLog = (text: string): void => void process.stdout.write(escapeWorkflowCommands(text));
 
-export function annotateJob(all: readonly Annotation[]): void {
-  const say = { error: core.error, warning: core.warning, notice: core.notice };
-  for (const { level, message, ...properties } of all) say[level](sentenceForJobLog(message), properties);
+export function annotateJob(annotations: readonly Annotation[]): void {
+  const annotators = { error: core.error, warning: core.warning, notice: core.notice };
+  for (const { level, message, ...properties } of annotations)
+    annotators[level](sentenceForJobLog(message), properties);
 }
 
 /** Warns of a problem. @throws every other error */
@@ -93,9 +94,9 @@ export function emitWarningAnnotation(error: unknown): void {
 
 /** Lets the job fail, with an annotation that says why. */
 export const failJob = (why: string | DeployError): void =>
-  core.setFailed(sentenceForJobLog(typeof why === 'string' ? why : sentence(why.problem)));
+  core.setFailed(sentenceForJobLog(typeof why === 'string' ? why : problemSentence(why.problem)));
 
-const sentence = ({ code, message, hint }: DeployError['problem']): string => `${code}: ${message} ${hint}`;
+const problemSentence = ({ code, message, hint }: DeployError['problem']): string => `${code}: ${message} ${hint}`;
 
 export async function appendJobSummary(text: string): Promise<void> {
   if (process.env['GITHUB_STEP_SUMMARY']) await core.summary.addRaw(text).write();
@@ -128,24 +129,24 @@ export class ReportFolder {
 export async function writeReportFiles(report: RunReport, purpose?: JobPurpose): Promise<string> {
   const folder = await ReportFolder.open(report.mode);
   const { logs, record, ...rest } = report;
+
   await folder.write('report.json', reportJson({ ...rest, logs: [] }));
   if (record !== undefined) await folder.write('record.json', reportJson(record));
   // Write the summary uncut: GitHub's size limit applies to the job summary, not to an artifact.
   await folder.write('summary.md', jobSummary(report, Number.POSITIVE_INFINITY, purpose));
+
   // The workflow `drift` is red while this file has a line.
-  if (VERB_DESCRIPTIONS[report.mode].watchesDrift)
-    await folder.write(
-      'failures.txt',
-      driftFailures(report)
-        .map(({ place, description }) => `${place}: ${description}\n`)
-        .join(''),
-    );
-  for (const { name, text } of logs) await folder.write(join('logs', safeName(name)), text);
+  if (VERB_DESCRIPTIONS[report.mode].watchesDrift) {
+    const failureLines = driftFailures(report).map(({ place, description }) => `${place}: ${description}\n`);
+    await folder.write('failures.txt', failureLines.join(''));
+  }
+
+  for (const { name, text } of logs) await folder.write(join('logs', safeLogName(name)), text);
   return folder.path;
 }
 
 /** Sanitizes a log name that came from a machine, so that its path cannot lead out of the report folder. */
-const safeName = (name: string): string =>
+const safeLogName = (name: string): string =>
   name
     .split('/')
     .map(part => part.replace(/[^\w.-]/g, '_').replace(/^\.+/, '_'))

@@ -34,17 +34,20 @@ const MAX_RUNS = 30;
  * @throws GitHubError
  */
 export async function wasClusterSetUp(github: GitHub, folder: string): Promise<boolean> {
-  const lists = WORKFLOWS.map(file =>
+  const runsByWorkflow = WORKFLOWS.map(file =>
     fetchWorkflowRuns(github, file, 'success').catch(error => {
       // The owner has deleted this workflow.
       if (error instanceof GitHubError && error.status === 404) return [];
       throw error;
     }),
   );
-  const runs = (await Promise.all(lists)).flat().sort((one, other) => other.id - one.id);
+  const runs = (await Promise.all(runsByWorkflow)).flat().sort((a, b) => b.id - a.id);
+
   for (const run of runs.slice(0, MAX_RUNS)) {
     const jobs = await fetchJobsOfRun(github, run);
-    const job = jobs.find(one => one.conclusion === 'success' && jobNamesOf(folder).includes(one.name.trim()));
+    const job = jobs.find(
+      ({ conclusion, name }) => conclusion === 'success' && jobNamesOf(folder).includes(name.trim()),
+    );
     if (job !== undefined) return !hadNoKey(job);
   }
   return false;
@@ -83,8 +86,9 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
   const compiled = (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster ?? null;
   const isTrusted =
     compiled !== null && untrustedHostNames(compiled, await readKnownHosts(facts.knownHostsFile)).length === 0;
+
   // A workflow's token may read neither secrets, variables nor runners.
-  const settings = [
+  const failedSettings = [
     ...(await checkDefaultBranch(github, facts.features)),
     ...checkPassedSecrets({ cluster, workflows: facts.workflows }),
     ...(await checkGitHubAccess(github, facts.features, environment)),
@@ -92,19 +96,21 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
   const secrets = gitHubSecretsOf(cluster, facts.workflows).filter(
     name => name !== PASSWORD_SECRET || !facts.hasPassword,
   );
-  const [reach, why] = judgeHostedRunners(cluster);
-  const runner = {
-    instruction: `The variable STARROCKS_RUNNER ${why}. ${RUNNER_ADVICE}.${facts.features.isPublic ? ' So can any fork.' : ''} With a bastion, you need no runner.`,
+
+  const [hostedRunnerLevel, hostedRunnerFinding] = judgeHostedRunners(cluster);
+  const runnerStep = {
+    instruction: `The variable STARROCKS_RUNNER ${hostedRunnerFinding}. ${RUNNER_ADVICE}.${facts.features.isPublic ? ' So can any fork.' : ''} With a bastion, you need no runner.`,
     command: SET_RUNNER_LINE,
   };
-  const machines = {
+  const machinesStep = {
     instruction: 'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
     command: `${spellCommand('compile')} && ${spellCommand('trust')}`,
   };
+
   return [
-    ...(isTrusted ? [] : [machines]),
-    ...settings.map(stepOfSetting),
-    ...(facts.isSelfHosted || reach === 'ok' ? [] : [runner]),
+    ...(isTrusted ? [] : [machinesStep]),
+    ...failedSettings.map(stepOfSetting),
+    ...(facts.isSelfHosted || hostedRunnerLevel === 'ok' ? [] : [runnerStep]),
     ...secrets.map(name => ({
       instruction: `The cluster needs the secret ${name}.`,
       command: secretCommand(name, secretsIn),
@@ -132,7 +138,7 @@ export const notSetUpSummary = (file: string, steps: readonly SetupStep[]): stri
     '',
     'Nothing is deployed, watched or backed up from here until you have done this in a clone, in this order:',
     '',
-    ...steps.flatMap((step, at) => listItemOf(step, `${at + 1}. `)),
+    ...steps.flatMap((step, index) => listItemOf(step, `${index + 1}. `)),
     `Then merge a change of the cluster, or run \`gh workflow run deploy.yml\`. ${quoteCommand('doctor --github')} checks the settings.`,
     '',
   ].join('\n');

@@ -21,7 +21,7 @@ function repositoryUrlOf(env: ProcessEnvironment): string | null {
  * @param pull the pull request, whose branch takes the edits unless it is in a fork
  */
 export function linkAdviceToCluster(clusterYamlPath: string | null, pull?: PullRequestEvent): void {
-  const cluster = findClusters('.').find(found => found.clusterYamlPath === clusterYamlPath);
+  const cluster = findClusters('.').find(location => location.clusterYamlPath === clusterYamlPath);
   const branch = pull?.isFork === false ? pull.headBranch : '';
 
   setPlaceOnGitHub({

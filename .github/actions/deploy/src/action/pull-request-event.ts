@@ -18,7 +18,7 @@ export interface PullRequestEvent {
 }
 
 /** @throws DeployError E_INPUT */
-function parsedEvent(saved: string | Uint8Array, file: string) {
+function parseEvent(saved: string | Uint8Array, file: string) {
   try {
     return JSON.parse(decodeText(saved));
   } catch {
@@ -33,15 +33,16 @@ function parsedEvent(saved: string | Uint8Array, file: string) {
 /** Reads the pull request's number and commits from GitHub's event payload. A merge queue event has no number. */
 export async function readPullRequestEvent(env: ProcessEnvironment): Promise<PullRequestEvent> {
   const file = env['GITHUB_EVENT_PATH'];
-  const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);
+  const event = file === undefined ? {} : parseEvent(await readFile(file).catch(() => '{}'), file);
+
   const number = event?.pull_request?.number;
-  const text = (value: unknown): string => (typeof value === 'string' ? value : '');
+  const stringOrEmpty = (value: unknown): string => (typeof value === 'string' ? value : '');
   return {
     pullNumber: Number.isInteger(number) ? number : null,
-    headCommit: text(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
-    baseCommit: text(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
-    headBranch: text(event?.pull_request?.head?.ref),
-    baseBranch: text(event?.pull_request?.base?.ref),
+    headCommit: stringOrEmpty(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
+    baseCommit: stringOrEmpty(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
+    headBranch: stringOrEmpty(event?.pull_request?.head?.ref),
+    baseBranch: stringOrEmpty(event?.pull_request?.base?.ref),
     isFork: event?.pull_request?.head?.repo?.full_name !== event?.pull_request?.base?.repo?.full_name,
   };
 }

@@ -56,35 +56,43 @@ const SUMMARY_OPENING = '**A plan only: nothing was changed.** The merge deploys
 /** Shows what a pull request would do, without a login to any machine. */
 export async function runReviewMode(): Promise<void> {
   const folder = await ReportFolder.open('review');
-  const all = allClustersIfNoneSelected();
+  const clusters = allClustersIfNoneSelected();
   const token = secretInput('github-token');
-  const reviewed: ClusterReview[] = [];
-  const shared = await readSharedInput(Math.max(1, all.length), token);
+  const shared = await readSharedInput(Math.max(1, clusters.length), token);
   printToJobLog(privilegedChangesText(shared.privileged));
   await appendJobSummary(SUMMARY_OPENING);
-  for (const [at, { clusterYamlPath: clusterFile, generatedFolder }] of clusterFilesToProcess(all).entries()) {
-    // One comment must name the privileged files, even if no cluster changes.
-    const alwaysComments = all.length <= 1 || (at === 0 && hasPrivilegedChanges(shared.privileged));
+
+  const reviewed: ClusterReview[] = [];
+  for (const [index, { clusterYamlPath: clusterFile, generatedFolder }] of clusterFilesToProcess(clusters).entries()) {
+    // The first cluster's comment must name the privileged files, even if no cluster changes.
+    const alwaysComments = clusters.length <= 1 || (index === 0 && hasPrivilegedChanges(shared.privileged));
     adviseOnCluster(clusterFile, await readPullRequestEvent(process.env));
     reviewed.push(...(await reviewCluster({ ...shared, clusterFile, generatedFolder, alwaysComments }, token)));
   }
+
   adviseOnCluster(null);
-  if (all.length > 0)
-    for (const text of await buildRemovedClusterComments(all, stepInput('base'), process.env))
-      await publishText(text, token);
+  if (clusters.length > 0) {
+    const removalComments = await buildRemovedClusterComments(clusters, stepInput('base'), process.env);
+    for (const comment of removalComments) await publishInSummaryAndComment(comment, token);
+  }
   if (reviewed.length === 0) return;
+
   await folder.write('review.md', reviewed.map(({ summaryMarkdown }) => summaryMarkdown).join('\n'));
-  const changed = reviewed.some(one => one.hasChanges);
-  const refused = reviewed.some(({ problems, forgery }) => problems.length > 0 || forgery !== null);
   setOutputs({
-    changed,
-    'plan-digest': digestOf(reviewed.map(({ planDigest }) => planDigest)),
-    outcome: refused ? 'refused' : changed ? 'differs' : 'converged',
+    changed: reviewed.some(review => review.hasChanges),
+    'plan-digest': combinedDigest(reviewed.map(({ planDigest }) => planDigest)),
+    outcome: outcomeOfReviews(reviewed),
     report: folder.path,
   });
 }
 
-const digestOf = (all: readonly string[]): string => (all.length === 1 ? (all[0] ?? '') : sha256(all.join(' ')));
+function outcomeOfReviews(reviews: readonly ClusterReview[]): 'refused' | 'differs' | 'converged' {
+  if (reviews.some(({ problems, forgery }) => problems.length > 0 || forgery !== null)) return 'refused';
+  return reviews.some(review => review.hasChanges) ? 'differs' : 'converged';
+}
+
+const combinedDigest = (digests: readonly string[]): string =>
+  digests.length === 1 ? (digests[0] ?? '') : sha256(digests.join(' '));
 
 /** Reads what the reviews of all clusters have in common. */
 async function readSharedInput(clusterCount: number, token: string | null) {
@@ -94,6 +102,7 @@ async function readSharedInput(clusterCount: number, token: string | null) {
   const privileged = (await hasCommit('.', base))
     ? await findPrivilegedChanges(base, 'HEAD', { ...process.env, GITHUB_TOKEN: token ?? '' })
     : NO_PRIVILEGED_CHANGES;
+
   const proposed = privileged.program && (await readFromTop(privileged.program.path, 'HEAD'));
   const bringsNewerProgram = isNewerProgramVersion((proposed && versionClaimedBy(proposed)) ?? VERSION, VERSION);
   return { knownHostsFile: readKnownHostsPathInput(), baseCommit, clusterCount, privileged, bringsNewerProgram };
@@ -103,38 +112,41 @@ async function readSharedInput(clusterCount: number, token: string | null) {
  * Plans the pull request's changes to one cluster, and publishes the plan in the job summary and as a comment.
  * @returns [] if planning failed; the summary and the comment then show the error
  */
-async function reviewCluster(review: ReviewInput, token: string | null): Promise<ClusterReview[]> {
+async function reviewCluster(input: ReviewInput, token: string | null): Promise<ClusterReview[]> {
   try {
-    const done = await reviewPullRequest(review, process.env);
-    await appendJobSummary(done.summaryMarkdown);
-    printToJobLog(`${done.headline}\n`);
-    annotateJob(done.problems.map(one => ({ level: 'error', title: one.code, message: problemText(one) })));
-    if (done.problems.length > 0) failJob(`A deploy would refuse this: ${done.problems[0]?.message}`);
-    if (done.forgery !== null) failJob(problemText(done.forgery));
-    await commentOn(done, token);
-    return [done];
+    const review = await reviewPullRequest(input, process.env);
+    await appendJobSummary(review.summaryMarkdown);
+    printToJobLog(`${review.headline}\n`);
+    annotateJob(
+      review.problems.map(problem => ({ level: 'error', title: problem.code, message: problemText(problem) })),
+    );
+    if (review.problems.length > 0) failJob(`A deploy would refuse this: ${review.problems[0]?.message}`);
+    if (review.forgery !== null) failJob(problemText(review.forgery));
+
+    await commentOnPullRequest(review, token);
+    return [review];
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     // Replace the pull request's comment with the error, or it would still show the plan of an earlier commit.
-    const text = await buildFailedReviewComment(error.problem, review, process.env);
-    if (text !== null) await publishText(text, token);
+    const comment = await buildFailedReviewComment(error.problem, input, process.env);
+    if (comment !== null) await publishInSummaryAndComment(comment, token);
     failJob(error);
     return [];
   }
 }
 
-async function publishText(text: ReviewComment, token: string | null): Promise<void> {
-  await appendJobSummary(text.markdown);
-  await commentOn(text, token);
+async function publishInSummaryAndComment(comment: ReviewComment, token: string | null): Promise<void> {
+  await appendJobSummary(comment.markdown);
+  await commentOnPullRequest(comment, token);
 }
 
 /**
  * Publishes the plan as a comment. If that fails, only warns, because the job summary has the plan too. But fails the
  * job if an old comment still shows the plan of an earlier commit, because people would approve that plan.
  */
-async function commentOn(text: ReviewComment, token: string | null): Promise<void> {
+async function commentOnPullRequest(comment: ReviewComment, token: string | null): Promise<void> {
   try {
-    printToJobLog(`${await publishReviewComment(text, token, process.env)}\n`);
+    printToJobLog(`${await publishReviewComment(comment, token, process.env)}\n`);
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN') return emitWarningAnnotation(error);
     failJob(problemText(error.problem));
@@ -194,11 +206,13 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
     ...paths,
     ...(!isPrecompiled && { clusterFile }),
   });
+
   const hostKeys = checkHostKeysOfChange(change, input.knownHostsFile);
-  const found = hostKeys.refusal === null ? change.found : withRefusal(change.found, hostKeys.refusal);
+  const review = hostKeys.refusal === null ? change.found : withRefusal(change.found, hostKeys.refusal);
+
   // Another program compiles to other files, and the check asks that one.
   const needsCompile = isStale && forgery === null && privileged.program === null;
-  const warned = [
+  const warnings = [
     ...(forgery === null ? [] : [`${forgery.message} ${forgery.hint}`]),
     ...(needsCompile ? [staleWarning(input, event, env)] : []),
     ...hostKeys.warnings,
@@ -206,25 +220,23 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
   const context = {
     commit: event.headCommit || (env['GITHUB_SHA'] ?? ''),
     baseCommit: base,
-    warnings: warned,
+    warnings,
     privileged,
   };
+  const summaryLimit = Math.floor((JOB_SUMMARY_LIMIT - SUMMARY_OPENING.length) / (input.clusterCount ?? 1));
+
   return {
-    headline: found.headline,
-    summaryMarkdown: planComment(
-      found,
-      context,
-      Math.floor((JOB_SUMMARY_LIMIT - SUMMARY_OPENING.length) / (input.clusterCount ?? 1)),
-    ),
-    hasChanges: !found.changesNothing,
-    planDigest: found.planDigest,
-    problems: found.problems,
+    headline: review.headline,
+    summaryMarkdown: planComment(review, context, summaryLimit),
+    hasChanges: !review.changesNothing,
+    planDigest: review.planDigest,
+    problems: review.problems,
     forgery,
-    hiddenMarker: planCommentMarker(found.clusterName),
-    markdown: planComment(found, context),
+    hiddenMarker: planCommentMarker(review.clusterName),
+    markdown: planComment(review, context),
     pullNumber: event.pullNumber,
     commit: event.headCommit,
-    deservesNewComment: input.alwaysComments === true || !found.changesNothing || warned.length > 0,
+    deservesNewComment: input.alwaysComments === true || !review.changesNothing || warnings.length > 0,
   };
 }
 
@@ -235,31 +247,29 @@ const isReadable = async (generated: string): Promise<boolean> =>
 /**
  * Returns a warning comment for each cluster that the pull request deletes from the repository. Such a cluster gets no
  * plan, so nothing else would mention it.
- * @param all the clusters in this checkout
+ * @param clusters the clusters in this checkout
  */
 export async function buildRemovedClusterComments(
-  all: readonly Pick<ClusterLocation, 'declaredName' | 'clusterYamlPath'>[],
+  clusters: readonly Pick<ClusterLocation, 'declaredName' | 'clusterYamlPath'>[],
   base: string,
   env: ProcessEnvironment,
 ): Promise<ReviewComment[]> {
   const event = await readPullRequestEvent(env);
   const { pullNumber, headCommit: commit } = event;
-  const before = await clustersOfCommit(process.cwd(), await baseOfPullRequest(base, event));
-  return (
-    before
-      // A cluster counts as removed only if both its name and its file are gone. A file that still exists may declare a
-      // new name, or no name while it has errors.
-      .filter(({ name, clusterFile }) =>
-        all.every(one => one.declaredName !== name && one.clusterYamlPath !== clusterFile),
-      )
-      .map(({ name, clusterFile }) => ({
-        hiddenMarker: planCommentMarker(name),
-        markdown: removedClusterComment(name, clusterFile, commit),
-        pullNumber,
-        commit,
-        deservesNewComment: true,
-      }))
+  const clustersAtBase = await clustersOfCommit(process.cwd(), await baseOfPullRequest(base, event));
+
+  // A cluster counts as removed only if both its name and its file are gone. A file that still exists may declare a
+  // new name, or no name while it has errors.
+  const removedClusters = clustersAtBase.filter(({ name, clusterFile }) =>
+    clusters.every(({ declaredName, clusterYamlPath }) => declaredName !== name && clusterYamlPath !== clusterFile),
   );
+  return removedClusters.map(({ name, clusterFile }) => ({
+    hiddenMarker: planCommentMarker(name),
+    markdown: removedClusterComment(name, clusterFile, commit),
+    pullNumber,
+    commit,
+    deservesNewComment: true,
+  }));
 }
 
 /**
@@ -273,19 +283,16 @@ export async function buildFailedReviewComment(
 ): Promise<ReviewComment | null> {
   const event = await readPullRequestEvent(env);
   const { pullNumber, headCommit: commit } = event;
-  const files = [
-    await readGeneratedFilesAtCommit(
-      process.cwd(),
-      await baseOfPullRequest(input.baseCommit, event),
-      input.generatedFolder,
-    ).catch(() => new Map<string, string>()),
-    await readGeneratedTree(input.generatedFolder).then(fileTextsByPath, () => new Map<string, string>()),
-  ];
-  const declared = await readFile(input.clusterFile, 'utf8').catch(() => '');
-  const [cluster] = [...files.map(one => one.get('cluster.json') ?? ''), declared].flatMap(
-    text => declaredClusterName(text) ?? [],
-  );
+  const base = await baseOfPullRequest(input.baseCommit, event);
+
+  const noFiles = () => new Map<string, string>();
+  const filesAtBase = await readGeneratedFilesAtCommit(process.cwd(), base, input.generatedFolder).catch(noFiles);
+  const filesAtHead = await readGeneratedTree(input.generatedFolder).then(fileTextsByPath, noFiles);
+  const clusterYaml = await readFile(input.clusterFile, 'utf8').catch(() => '');
+  const textsWithName = [filesAtBase.get('cluster.json') ?? '', filesAtHead.get('cluster.json') ?? '', clusterYaml];
+  const [cluster] = textsWithName.flatMap(text => declaredClusterName(text) ?? []);
   if (cluster === undefined) return null;
+
   const markdown = failedPlanComment(cluster, problem, {
     commit,
     privileged: input.privileged ?? NO_PRIVILEGED_CHANGES,
@@ -324,17 +331,19 @@ export async function publishReviewComment(
   const repository = env['GITHUB_REPOSITORY'];
   if (pullNumber === null || token === null || repository === undefined)
     return 'There is no pull request to comment on.';
+
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   // An older run that ends later must not replace the plan of a newer commit.
-  const newest = await headOf(github, pullNumber);
+  const newest = await fetchHeadCommit(github, pullNumber);
   if (newest !== null && newest !== commit)
     return 'The comment was not updated, because the pull request has a newer commit.';
+
   if (deservesNewComment) return RESULT_SENTENCES[await upsertComment(github, pullNumber, hiddenMarker, body)];
   return RESULT_SENTENCES[(await updateComment(github, pullNumber, hiddenMarker, body)) ?? 'left out'];
 }
 
 /** Returns the newest commit of a pull request; null if the token may not ask. */
-const headOf = (github: GitHub, pull: number): Promise<string | null> =>
+const fetchHeadCommit = (github: GitHub, pull: number): Promise<string | null> =>
   github.get<{ readonly head?: { readonly sha?: string } }>(`pulls/${pull}`).then(
     ({ head }) => head?.sha ?? null,
     error => {
