@@ -55,7 +55,7 @@ describe('a change of the password', () => {
     };
     const env = { STARROCKS_PASSWORD: 'old' };
     const { signal } = new AbortController();
-    return changePassword(input, { envName, value: null }, env, () => undefined, signal).then(
+    return changePassword(input, { envName, value: null }, { env, onProgress: () => undefined, signal }).then(
       () => 'not refused',
       error => `${error.problem.code} ${error.problem.message}`,
     );

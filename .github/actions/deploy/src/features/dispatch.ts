@@ -52,7 +52,7 @@ async function runClusterCommand(
     }
     case 'password': {
       const newPassword = (await input.getNewPassword?.()) ?? { envName: null, value: null };
-      return changePassword(input, newPassword, env, onProgress, signal);
+      return changePassword(input, newPassword, { env, onProgress, signal });
     }
     default: {
       const options = await prepareRun(input, env, onProgress, signal);

@@ -19,7 +19,6 @@ import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { awaitRecord } from '../../run/audit-records.ts';
 import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
 import { type ClusterMachines, clusterMachinesForHosts, initialObservedState } from '../../run/cluster-machines.ts';
-import type { ProgressCallback } from '../../run/converge-types.ts';
 import { lockHosts } from '../../run/locks.ts';
 import { buildRunReport } from '../../run/make-report.ts';
 import { checkVerbInputs, prepareRun, type RunInput } from '../../run/prepare-run.ts';
@@ -46,32 +45,33 @@ export interface PasswordChangeRequest extends PasswordChange {
 export async function changePassword(
   input: RunInput,
   { envName, value, isTyped = false }: NewPassword,
-  env: ProcessEnvironment,
-  onProgress: ProgressCallback,
-  signal: AbortSignal,
+  { env, onProgress, signal }: Pick<RunOptions, 'onProgress' | 'signal'> & { readonly env: ProcessEnvironment },
 ): Promise<RunReport> {
   const { cluster } = (await readDeclaredState(input.clusterFile, input.generatedFolder)).desired;
   const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) throw undeclaredPasswordError();
   checkVerbInputs(input);
+
   const oldVariable = variableInUse(password_env, cluster, env);
   const newVariable = variableInUse(envName ?? newPasswordEnvName(password_env), cluster, env);
-  const wanted = readNewPassword(value ?? env[newVariable], newVariable);
+  const newPassword = readNewPassword(value ?? env[newVariable], newVariable);
+
   // Use an empty old password if none is given, because the user may have no password yet.
-  const isGiven = secretWithoutTrailingNewline(input.starrocksPassword ?? env[oldVariable]) !== '';
+  const hasOldPassword = secretWithoutTrailingNewline(input.starrocksPassword ?? env[oldVariable]) !== '';
   const options = await prepareRun(
-    { ...input, starrocksPassword: isGiven ? input.starrocksPassword : '' },
+    { ...input, starrocksPassword: hasOldPassword ? input.starrocksPassword : '' },
     env,
     onProgress,
     signal,
   );
-  const secrets = [...options.secrets, wanted];
+
+  const secrets = [...options.secrets, newPassword];
   return runPasswordChange(
     { ...options, secrets },
     {
       user,
       oldPassword: options.password,
-      newPassword: wanted,
+      newPassword,
       oldPasswordEnvName: oldVariable,
       newPasswordEnvName: newVariable,
       typed: { old: isTyped && !env[oldVariable], new: isTyped },
@@ -79,7 +79,7 @@ export async function changePassword(
   );
 }
 
-interface Progress {
+interface PasswordProgress {
   /** The steps of the password change; empty if the user already has the new password. */
   readonly steps: TaskStepTracker;
   hosts: readonly HostReport[];
@@ -93,7 +93,7 @@ interface PasswordRun {
   readonly machines: ClusterMachines;
   /** How to log in to an FE, with the old password. */
   readonly login: FeQueryOptions;
-  readonly progress: Progress;
+  readonly progress: PasswordProgress;
   readonly started: Date;
   /** How long to retry the login at an FE that has not yet replayed the password change. */
   readonly replayRetryPolicy: RetryPolicy;
@@ -102,20 +102,21 @@ interface PasswordRun {
 /**
  * How long to wait for a follower FE to replay the password change from the leader. It usually takes under a second.
  */
-const REPLAY: RetryPolicy = { limitMs: 30_000, pauseMs: 500 };
+const REPLAY_RETRY_POLICY: RetryPolicy = { limitMs: 30_000, pauseMs: 500 };
 
 /** Changes the password and returns the report. Problems go into the report; only bugs in this program are thrown. */
 export async function runPasswordChange(
   options: RunOptions,
   change: PasswordChangeRequest,
-  replayRetryPolicy = REPLAY,
+  replayRetryPolicy = REPLAY_RETRY_POLICY,
 ): Promise<RunReport> {
   const { desired, signal, secrets, provenance } = options;
   const started = new Date();
   // Connect only to machines with an FE, because only FEs check passwords.
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
   const machines = clusterMachinesForHosts(frontends, { ...options, password: change.oldPassword });
-  const progress: Progress = { steps: new TaskStepTracker(), hosts: [], problems: [], notes: [] };
+
+  const progress: PasswordProgress = { steps: new TaskStepTracker(), hosts: [], problems: [], notes: [] };
   const { timeouts, fe_ports } = desired.cluster;
   const login = {
     user: change.user,
@@ -124,53 +125,62 @@ export async function runPasswordChange(
     timeoutMs: timeouts.query * 1000,
   };
   const run: PasswordRun = { options, change, machines, login, progress, started, replayRetryPolicy };
+
   try {
-    await awaitWithCancellationDeadline(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
-    const report = redactData(reportOf(run, started), secrets);
+    await awaitWithCancellationDeadline(signal, changeAndVerify(run), CANCELLED_PROBLEM, problem =>
+      progress.problems.push(problem),
+    );
+    const report = redactData(buildPasswordReport(run, started), secrets);
     if (!progress.steps.hasBegun) return report;
+
     const record = auditRecord(report, provenance.repository, null);
-    const keepers = frontends.filter(({ address }) => machines.lockedHosts.has(address));
-    const lost = await awaitRecord(keepTaskRecord(machines.connections, keepers, record), signal);
-    return { ...report, dangers: [...report.dangers, ...lost], record };
+    const lockedHosts = frontends.filter(({ address }) => machines.lockedHosts.has(address));
+    const recordWarnings = await awaitRecord(keepTaskRecord(machines.connections, lockedHosts, record), signal);
+    return { ...report, dangers: [...report.dangers, ...recordWarnings], record };
   } finally {
     await releaseLocksAndDisconnect(machines, signal);
   }
 }
 
-async function carryOut(run: PasswordRun): Promise<void> {
+async function changeAndVerify(run: PasswordRun): Promise<void> {
   const { options, change, machines, login, progress } = run;
-  const doing = (text: string | null) => options.onProgress({ host: null, service: null, activity: text });
-  doing('observing');
+  const showActivity = (text: string | null) => options.onProgress({ host: null, service: null, activity: text });
+
+  showActivity('observing');
   const hosts = await machines.observeMachines();
   const fes = machines.liveCluster.frontends();
   const leader = await findLeader(fes, run);
+
   if (leader.password !== change.newPassword) {
     await checkPasswordPolicy(leader, run);
-    const step = planned(leader, change);
+    const step = passwordStep(leader, change);
     progress.steps.plan([step]);
     if (options.dryRun) return;
+
     // Lock the machines: a deploy that ran during the change would lose its login.
     await lockHosts(options, machines, initialObservedState(hosts, leader.statusRows), []);
-    if (options.signal.aborted) throw new DeployError(cutShort);
+    if (options.signal.aborted) throw new DeployError(CANCELLED_PROBLEM);
     await recordBegin(run, step.title);
-    doing(step.title);
+    showActivity(step.title);
     await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.route, login), change).then(() => null));
   }
-  doing('logging in at every FE');
+
+  showActivity('logging in at every FE');
   progress.hosts = await loginEverywhere(fes, run, leader.statusRows);
   for (const { address, outcome, why } of progress.hosts) {
     if (outcome === 'failed') progress.problems.push(laggingFeProblem(address, run));
-    if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(notAsked(address, why));
+    if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(unaskedFeNote(address, why));
   }
-  doing(null);
+
+  showActivity(null);
 }
 
 /** After a kill, only this record tells that the password may be the new one. */
 async function recordBegin({ options, machines, started }: PasswordRun, title: string): Promise<void> {
   const { desired, mode, provenance } = options;
   const run = { cluster: desired.cluster.cluster, mode, started: started.toISOString() };
-  const keepers = desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address));
-  await keepTaskRecord(machines.connections, keepers, recordOfBegunTask(run, title, provenance));
+  const lockedHosts = desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address));
+  await keepTaskRecord(machines.connections, lockedHosts, recordOfBegunTask(run, title, provenance));
 }
 
 interface Leader {
@@ -185,44 +195,54 @@ interface Leader {
  * @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached
  */
 async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: PasswordRun): Promise<Leader> {
-  const seen = await Promise.all(
-    fes.map(async ask => ({
-      ask,
-      has: await findWorkingPassword(ask, login, [change.oldPassword, change.newPassword]),
+  const attempts = await Promise.all(
+    fes.map(async route => ({
+      route,
+      password: await findWorkingPassword(route, login, [change.oldPassword, change.newPassword]),
     })),
   );
-  const strange = seen.filter(({ has }) => has === 'another').map(({ ask }) => ask.address);
+  const rejectingFes = attempts.filter(({ password }) => password === 'another').map(({ route }) => route.address);
+
   const reasons: string[] = [];
-  for (const { ask, has } of seen) {
-    if (has === 'another') continue;
-    const rows = has.known ? await observeCluster([ask], { ...login, password: has.value }) : has;
-    if (rows.known && has.known) {
-      const { leader } = rows.value;
-      if (leader !== null && strange.includes(leader)) throw wrongPasswordError(change);
-      const found = seen.find(one => one.ask.address === leader);
-      if (found === undefined || found.has === 'another' || !found.has.known)
-        return { statusRows: rows.value, route: ask, password: has.value };
-      return { statusRows: rows.value, route: found.ask, password: found.has.value };
+  for (const { route, password } of attempts) {
+    if (password === 'another') continue;
+    if (!password.known) {
+      reasons.push(`${route.address}: ${password.reason}`);
+      continue;
     }
-    if (!rows.known) reasons.push(`${ask.address}: ${rows.reason}`);
+
+    const rows = await observeCluster([route], { ...login, password: password.value });
+    if (!rows.known) {
+      reasons.push(`${route.address}: ${rows.reason}`);
+      continue;
+    }
+
+    const { leader } = rows.value;
+    if (leader !== null && rejectingFes.includes(leader)) throw wrongPasswordError(change);
+
+    const atLeader = attempts.find(attempt => attempt.route.address === leader);
+    if (atLeader === undefined || atLeader.password === 'another' || !atLeader.password.known)
+      return { statusRows: rows.value, route, password: password.value };
+    return { statusRows: rows.value, route: atLeader.route, password: atLeader.password.value };
   }
-  if (strange.length > 0) throw wrongPasswordError(change);
-  const [first, ...others] = unreachedMachineProblems(machines.unreached, null);
-  if (seen.length > 0 || first === undefined) throw noLeaderError(change.user, reasons);
-  throw new DeployError({ ...first, step: 'password', detail: others.map(({ message }) => message) });
+
+  if (rejectingFes.length > 0) throw wrongPasswordError(change);
+  const [firstProblem, ...otherProblems] = unreachedMachineProblems(machines.unreached, null);
+  if (attempts.length > 0 || firstProblem === undefined) throw noLeaderError(change.user, reasons);
+  throw new DeployError({ ...firstProblem, step: 'password', detail: otherProblems.map(({ message }) => message) });
 }
 
 /** Checks the new password against StarRocks' password rule. @throws DeployError E_NEW_PASSWORD if it is too weak */
 async function checkPasswordPolicy({ route, password }: Leader, { change, login }: PasswordRun): Promise<void> {
-  const lack = await passwordWeakness(route, { ...login, password }, change.newPassword);
-  if (lack === null) return;
+  const weakness = await passwordWeakness(route, { ...login, password }, change.newPassword);
+  if (weakness === null) return;
   throw newPasswordError(
-    `the one in ${change.newPasswordEnvName} ${lack}`,
+    `the one in ${change.newPasswordEnvName} ${weakness}`,
     'fe.conf says enable_validate_password: give another one.',
   );
 }
 
-const planned = ({ password }: Leader, { user, newPasswordEnvName }: PasswordChangeRequest) => ({
+const passwordStep = ({ password }: Leader, { user, newPasswordEnvName }: PasswordChangeRequest) => ({
   title: `set ${user}'s password`,
   reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newPasswordEnvName}`,
 });
@@ -238,10 +258,13 @@ async function loginEverywhere(
 ): Promise<HostReport[]> {
   const registered = frontends.map(({ host }) => host);
   const declared = run.options.desired.cluster.hosts.map(({ address }) => address);
+
+  const addresses = new Set([...declared.filter(address => registered.includes(address)), ...registered]);
+
   return Promise.all(
-    [...new Set([...declared.filter(address => registered.includes(address)), ...registered])].map(async address => {
-      const ask = fes.find(one => one.address === address);
-      const login = ask === undefined ? notReached(address, run) : await loginAt(ask, run);
+    [...addresses].map(async address => {
+      const route = fes.find(fe => fe.address === address);
+      const login = route === undefined ? unreachedLoginResult(address, run) : await loginAt(route, run);
       return { address, services: ['starrocks-fe'], ...login };
     }),
   );
@@ -249,11 +272,14 @@ async function loginEverywhere(
 
 type LoginResult = Pick<HostReport, 'outcome' | 'why'>;
 
-function loginAt(ask: MachineRoute, { change, login, progress, replayRetryPolicy }: PasswordRun): Promise<LoginResult> {
+function loginAt(
+  route: MachineRoute,
+  { change, login, progress, replayRetryPolicy }: PasswordRun,
+): Promise<LoginResult> {
   return withRetries<LoginResult>(replayRetryPolicy, async isLate => {
-    const has = await findWorkingPassword(ask, login, [change.newPassword, change.oldPassword]);
-    if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
-    if (has !== 'another' && has.value === change.newPassword)
+    const password = await findWorkingPassword(route, login, [change.newPassword, change.oldPassword]);
+    if (password !== 'another' && !password.known) return { outcome: 'not-reached', why: password.reason };
+    if (password !== 'another' && password.value === change.newPassword)
       return {
         outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
         why: `${change.user} logs in with the new password`,
@@ -264,15 +290,16 @@ function loginAt(ask: MachineRoute, { change, login, progress, replayRetryPolicy
   });
 }
 
-function notReached(address: string, { options, machines }: PasswordRun): LoginResult {
-  const host = options.desired.cluster.hosts.find(one => one.address === address);
+function unreachedLoginResult(address: string, { options, machines }: PasswordRun): LoginResult {
+  const host = options.desired.cluster.hosts.find(declared => declared.address === address);
   if (host === undefined) return { outcome: 'not-reached', why: 'it is not in cluster.yaml' };
   if (host.maintenance) return { outcome: 'maintenance', why: 'it is in maintenance' };
+
   const why = machines.unreached.get(address)?.problem.message.replace(/\.$/, '');
   return { outcome: 'not-reached', why: why ?? 'its machine was not reached' };
 }
 
-function reportOf({ options, machines, change, progress }: PasswordRun, started: Date): RunReport {
+function buildPasswordReport({ options, machines, change, progress }: PasswordRun, started: Date): RunReport {
   const { steps, hosts, problems, notes } = progress;
   const outcome = steps.outcome(problems, 'converged');
   const report = buildRunReport(options, machines, { ...newRunState(), started, problems, notes });
@@ -282,14 +309,14 @@ function reportOf({ options, machines, change, progress }: PasswordRun, started:
     steps: steps.all,
     // If no FE was asked, keep the general host reports, which say why.
     hosts: hosts.length === 0 && problems.length > 0 ? report.hosts : hosts,
-    ...(outcome === 'changed' || outcome === 'converged' ? { todo: todo(change) } : {}),
+    ...(outcome === 'changed' || outcome === 'converged' ? { todo: nextStepSentence(change) } : {}),
   };
 }
 
 /** The GitHub secret from which the workflows read the password, whichever environment variable cluster.yaml names. */
 const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
 
-function todo({
+function nextStepSentence({
   oldPassword,
   newPassword,
   oldPasswordEnvName,
@@ -299,6 +326,7 @@ function todo({
   if (typed?.old)
     return `If GitHub deploys this cluster, put the password into its secret ${GITHUB_SECRET_NAME}: until then, deploys there fail with E_PASSWORD_WRONG.`;
   if (oldPassword === newPassword) return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
+
   const secret = oldPasswordEnvName === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
   return `Now put it into ${oldPasswordEnvName}, in your shell and in ${secret} on GitHub: until then, every deploy fails with E_PASSWORD_WRONG.${typed?.new ? '' : ` Then delete ${newPasswordEnvName}.`}`;
 }
@@ -332,13 +360,13 @@ const laggingFeProblem = (address: string, { change, replayRetryPolicy }: Passwo
   host: address,
   step: 'verify',
   message: `The leader has the new password of ${change.user}, but this FE did not take it within ${replayRetryPolicy.limitMs / 1000} s.`,
-  hint: `It lags behind the leader: ${quoteCommand('diagnose')} says why. ${todo(change)}`,
+  hint: `It lags behind the leader: ${quoteCommand('diagnose')} says why. ${nextStepSentence(change)}`,
 });
 
-const notAsked = (address: string, why: string): string =>
+const unaskedFeNote = (address: string, why: string): string =>
   `The FE on ${address} could not be asked (${why}). It gets the new password as soon as it follows the leader again.`;
 
-const cutShort: Problem = {
+const CANCELLED_PROBLEM: Problem = {
   code: 'E_CANCELLED',
   host: null,
   step: null,
@@ -378,5 +406,5 @@ export function readNewPassword(value: string | undefined, variable: string): st
   return password;
 }
 
-const newPasswordError = (what: string, hint: string): DeployError =>
-  new DeployError({ code: 'E_NEW_PASSWORD', message: `The password was not changed: ${what}.`, hint });
+const newPasswordError = (reason: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_NEW_PASSWORD', message: `The password was not changed: ${reason}.`, hint });

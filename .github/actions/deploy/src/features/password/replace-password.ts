@@ -41,12 +41,12 @@ const PASSWORD_RETRY: RetryPolicy = { ...LEADER_ELECTION_RETRY_POLICY, pauseMs: 
  * @throws SqlFailure that is not about the password
  */
 async function logInWithAny(
-  way: AccessWithoutPassword,
+  access: AccessWithoutPassword,
   passwords: readonly (string | null)[],
 ): Promise<PasswordLogin | null> {
   for (const password of new Set(passwords)) {
     try {
-      const { sql, root_lacks_password, deploy_user_missing } = await logInToFe({ ...way, password });
+      const { sql, root_lacks_password, deploy_user_missing } = await logInToFe({ ...access, password });
       if (!deploy_user_missing) return { sql, password: root_lacks_password ? null : password };
       sql.close();
     } catch (error) {
@@ -67,7 +67,7 @@ export const findWorkingPassword = (
   passwords: readonly (string | null)[],
 ): Promise<KnownOrUnknown<string | null> | 'another'> =>
   withStreamsToNodePort(fe, query_port, options, connect => logInWithAny({ connect, ...options }, passwords)).then(
-    opened => (opened === null ? 'another' : knownValue(opened.password)),
+    login => (login === null ? 'another' : knownValue(login.password)),
     error => unknownWithReason(errorMessageWithoutPeriod(error)),
   );
 
@@ -77,22 +77,24 @@ export const findWorkingPassword = (
  * @throws DeployError if StarRocks refuses the change, or after the time limit
  */
 export async function replacePassword(
-  way: AccessWithoutPassword,
+  access: AccessWithoutPassword,
   { oldPassword, newPassword }: PasswordChange,
-  patience = PASSWORD_RETRY,
+  retryPolicy = PASSWORD_RETRY,
 ): Promise<void> {
-  let accepted = false;
-  return withRetries(patience, async isLate => {
-    const opened = await logInWithAny(way, accepted ? [newPassword, oldPassword] : [oldPassword, newPassword]);
-    if (opened === null) throw changedMeanwhileError(way.user);
+  let isAccepted = false;
+  return withRetries(retryPolicy, async isLate => {
+    const login = await logInWithAny(access, isAccepted ? [newPassword, oldPassword] : [oldPassword, newPassword]);
+    if (login === null) throw changedMeanwhileError(access.user);
+
     try {
-      if (opened.password === newPassword) return;
-      if (!accepted) await setPassword(opened.sql, newPassword);
-      accepted = true;
+      if (login.password === newPassword) return;
+      if (!isAccepted) await setPassword(login.sql, newPassword);
+      isAccepted = true;
     } finally {
-      opened.sql.close();
+      login.sql.close();
     }
-    if (isLate()) throw noEffectError(way.user);
+
+    if (isLate()) throw noEffectError(access.user);
     return RETRY_SENTINEL;
   });
 }
@@ -100,25 +102,25 @@ export async function replacePassword(
 /**
  * Checks a new password against StarRocks' strength rule, if the FE has `enable_validate_password` switched on. The FE
  * cannot do this check itself, because this program sends it only the password's hash.
- * @returns a clause that says why `wanted` is too weak; null if it passes
+ * @returns a clause that says why `newPassword` is too weak; null if it passes
  */
 export const passwordWeakness = (
   fe: MachineRoute,
   { query_port, ...options }: FeQueryOptions,
-  wanted: string,
+  newPassword: string,
 ): Promise<string | null> =>
   withStreamsToNodePort(fe, query_port, options, async connect => {
-    const opened = await logInWithAny({ connect, ...options }, [options.password]);
-    return opened === null ? null : checkPasswordRule(wanted, opened.sql);
+    const login = await logInWithAny({ connect, ...options }, [options.password]);
+    return login === null ? null : checkPasswordRule(newPassword, login.sql);
   });
 
 async function checkPasswordRule(password: string, sql: SqlConnection): Promise<string | null> {
   const rows = await sql.query("ADMIN SHOW FRONTEND CONFIG LIKE 'enable_validate_password'");
   if (rows[0]?.['Value'] !== 'true') return null;
   if (password.length < 8) return 'has fewer than 8 characters';
-  return [/\d/, /[a-z]/, /[A-Z]/].every(one => one.test(password))
-    ? null
-    : 'lacks a digit, a lowercase letter or an uppercase letter';
+
+  const hasEachKind = [/\d/, /[a-z]/, /[A-Z]/].every(kind => kind.test(password));
+  return hasEachKind ? null : 'lacks a digit, a lowercase letter or an uppercase letter';
 }
 
 const changedMeanwhileError = (user: string) =>
