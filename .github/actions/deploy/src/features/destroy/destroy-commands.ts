@@ -98,7 +98,7 @@ const removeCommand = (proof: Proof, patterns: string, ...folders: readonly stri
  * Returns the commands for one folder, and for the copies that operations make of it. Data must have the cluster's id.
  * Logs, spilled rows and caches have none, so a container must mount their folder, unless that is in `deploy_dir`.
  */
-function removeFolder(host: CompiledHost, { use, path }: FilledFolder): string[] {
+function removeFolderCommands(host: CompiledHost, { use, path }: FilledFolder): string[] {
   if (use === 'state') return [];
 
   const folder = shellQuote(path);
@@ -116,7 +116,7 @@ function removeFolder(host: CompiledHost, { use, path }: FilledFolder): string[]
   return [removeCommand(needsMount ? 'was_mounted' : 'true', names, folder)];
 }
 
-function removeDeployDir(host: CompiledHost): string[] {
+function removeDeployDirCommands(host: CompiledHost): string[] {
   const deployDir = shellQuote(host.deploy_dir);
   const stateFolders = nodeServicesOf(host).map(({ name }) => name.replace('starrocks-', 'state/'));
   const parentFolders = ['data', 'log'].flatMap(top => [
@@ -165,8 +165,8 @@ function commandsOfHost({ cluster }: ClusterJson, host: CompiledHost): string[] 
     // Compose does not know adopted containers.
     "[ ! -s state/adopted ] || cut -d ' ' -f 2 state/adopted | xargs docker rm -f",
     FUNCTIONS,
-    ...filledFoldersOf(host).flatMap(folder => removeFolder(host, folder)),
-    ...removeDeployDir(host),
+    ...filledFoldersOf(host).flatMap(folder => removeFolderCommands(host, folder)),
+    ...removeDeployDirCommands(host),
     'END',
   ];
 }

@@ -42,13 +42,13 @@ export async function readClusterHistory(
     });
 
     const unreadSources = cluster.hosts.flatMap(({ address }) =>
-      (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(what => ({ what, address })),
+      (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(source => ({ source, address })),
     );
     const settingGaps =
       whyNoSettings === null ? [] : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`];
-    const sourceGaps = [...groupBy(unreadSources, ({ what }) => what)].map(
-      ([what, sources]) =>
-        `Not read, or only in part: ${what} of ${addressRangeText(sources.map(({ address }) => address))}.`,
+    const sourceGaps = [...groupBy(unreadSources, ({ source }) => source)].map(
+      ([source, sources]) =>
+        `Not read, or only in part: ${source} of ${addressRangeText(sources.map(({ address }) => address))}.`,
     );
     const gaps = [...settingGaps, ...sourceGaps];
 

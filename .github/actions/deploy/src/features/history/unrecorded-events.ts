@@ -1,6 +1,6 @@
 /*
- * Finds what has happened to a cluster without a run. An event counts as a run's work if it falls between the start and
- * the end of a run that can cause it. Before the oldest record that cannot be told, so older events are left out.
+ * Finds the events of a cluster that no run has caused. An event counts as a run's work if it falls between the start
+ * and the end of a run that can cause it. The cause of an event before the oldest record is unknown, so it is left out.
  */
 
 import { plural } from '#compiler/diagnostics/message-text.ts';
@@ -91,7 +91,7 @@ const isDuring = ({ started, ended, progress }: StoredRecord, atMs: number): boo
 const hasStepFor = ({ steps }: StoredRecord, { service, host }: ClusterNode): boolean =>
   steps.some(({ title, started }) => started !== null && `${title} `.includes(` ${service.name} on ${host.address} `));
 
-const reboots = ({ steps }: StoredRecord, host: string): boolean =>
+const hasRebootStep = ({ steps }: StoredRecord, host: string): boolean =>
   steps.some(({ title }) => title === stepTitle({ action: 'reboot', host, service: null }));
 
 /** Returns the killed runs whose last steps may have had an effect at this time. */
@@ -122,7 +122,7 @@ function unrecordedBoot(facts: HistoryFacts, host: string): (Sighting & { readon
   const atMs = facts.tracesByAddress.get(host)?.bootMs ?? null;
   if (atMs === null || !isBetweenRuns(facts, rolloutsOn(facts, host), atMs)) return null;
 
-  return runsKilledShortlyBefore(facts, atMs).some(run => reboots(run, host))
+  return runsKilledShortlyBefore(facts, atMs).some(run => hasRebootStep(run, host))
     ? null
     : { text: 'HOSTS booted', host, atMs };
 }
@@ -140,7 +140,7 @@ function unrecordedStart(facts: HistoryFacts, node: ClusterNode, atMs: number): 
   const boot = unrecordedBoot(facts, address);
   const followsBoot = boot !== null && boot.atMs <= atMs && atMs < boot.atMs + BOOT_MS;
   const isByKilledRun = runsKilledShortlyBefore(facts, atMs).some(
-    run => hasStepFor(run, node) || reboots(run, address),
+    run => hasStepFor(run, node) || hasRebootStep(run, address),
   );
   if (followsBoot || isByKilledRun) return [];
 

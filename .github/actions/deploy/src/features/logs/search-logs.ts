@@ -60,7 +60,7 @@ export async function searchLogs(options: RunOptions, search: LogSearch): Promis
       const skewMs = machine.clock_skew_ms;
       const period = { sinceMs: search.sinceMs && search.sinceMs + skewMs, nowMs: Date.now() + skewMs };
       const query = { connection: connections.reached(host.address), host, text: search.text, ...period };
-      const places = placesOf(host, machine, options).filter(
+      const places = logPlacesOf(host, machine, options).filter(
         ({ kind }) => kind !== 'conf' || search.target === 'folder',
       );
 
@@ -145,7 +145,7 @@ function maskerOfMatches(secrets: readonly string[]): LogMasker {
   return lines => lines.split('\n').map(mask).join('\n');
 }
 
-function placesOf(host: CompiledHost, machine: ObservedMachine, { request }: RunOptions): LogPlace[] {
+function logPlacesOf(host: CompiledHost, machine: ObservedMachine, { request }: RunOptions): LogPlace[] {
   const isChosen = (name: string | null) => name === null || request.service === null || name === request.service;
   const containerOf = (name: string) => machine.containers.find(({ service }) => service === name);
   const nodes = nodeServicesOf(host).filter(({ name }) => isChosen(name));
@@ -181,12 +181,12 @@ const MAIN_LOGS: Partial<Record<LogPlace['kind'], readonly string[]>> = {
 };
 
 /** A node may log elsewhere, or the SSH user may not open its folder. */
-const missingLogs = (places: readonly LogPlace[], found: readonly MeasuredLog[]): MeasuredLog[] =>
+const missingLogs = (places: readonly LogPlace[], measuredLogs: readonly MeasuredLog[]): MeasuredLog[] =>
   places
     .flatMap(({ kind, name, place }) =>
       (MAIN_LOGS[kind] ?? []).map(file => ({ name: `${name}/${file}`, parts: [], errors: [`not found in ${place}`] })),
     )
-    .filter(({ name }) => found.every(log => log.name !== name));
+    .filter(({ name }) => measuredLogs.every(log => log.name !== name));
 
 /** The text would be in the process list of every machine. */
 function refuseSecretText(text: string, secrets: readonly string[]): void {
