@@ -46,7 +46,9 @@ describe('a cluster repository whose README was written by release 0.2.0 or 0.3.
   const moved = ['.github/actions/deploy/cluster-yaml.md', '.github/actions/deploy/github.md'];
   const old = { ...release, action: Object.fromEntries(moved.map(path => [path, 'the old page'])) };
   const update = (readme: string) =>
-    planUpdate(old, withMovedPageRedirects(release, readme), new Map(Object.entries(old.action)), true);
+    planUpdate(old, withMovedPageRedirects(release, readme), new Map(Object.entries(old.action)), {
+      mayWriteWorkflows: true,
+    });
 
   it.each(['prepare-machines', 'backups', 'bring-data-back', 'another-password-for-root', 'repair'])(
     "still finds the anchor #%s in the manual's index",

@@ -105,11 +105,13 @@ describe('the lines that pass secrets', () => {
       action: {},
       workflows: Object.fromEntries(texts),
     });
-    expect(planUpdate(releaseOf(released), releaseOf(newer), edited(released), true)).toEqual({
+    expect(planUpdate(releaseOf(released), releaseOf(newer), edited(released), { mayWriteWorkflows: true })).toEqual({
       filesToWrite: edited(newer),
       filesToRemove: [],
       manualWorkflowChanges: [],
     });
-    expect(planUpdate(releaseOf(newer), releaseOf(newer), edited(newer), true).filesToWrite.size).toBe(0);
+    expect(
+      planUpdate(releaseOf(newer), releaseOf(newer), edited(newer), { mayWriteWorkflows: true }).filesToWrite.size,
+    ).toBe(0);
   });
 });

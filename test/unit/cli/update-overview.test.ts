@@ -5,7 +5,7 @@ import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
 import { changelogSince, planUpdate } from '#deploy/features/install/repository-update.ts';
 
 const release = bundledReleaseFiles('');
-const plan = planUpdate({ ...release, action: {} }, release, new Map(), true);
+const plan = planUpdate({ ...release, action: {} }, release, new Map(), { mayWriteWorkflows: true });
 const updateWith = (changelog: string) => ({
   fromVersion: '1.0.0',
   toVersion: '1.1.0',

@@ -78,7 +78,7 @@ describe('an update of this tool', () => {
   ]);
 
   it('overwrites unmodified workflows, and shows the diff for those that the owner changed', () => {
-    expect(planUpdate(old, next, there, true)).toEqual({
+    expect(planUpdate(old, next, there, { mayWriteWorkflows: true })).toEqual({
       filesToWrite: new Map([
         ['a.yml', 'two'],
         ['e.yml', 'new'],
@@ -89,7 +89,7 @@ describe('an update of this tool', () => {
   });
 
   it('writes no workflow where GitHub does not allow it', () => {
-    const { filesToWrite, manualWorkflowChanges } = planUpdate(old, next, there, false);
+    const { filesToWrite, manualWorkflowChanges } = planUpdate(old, next, there, { mayWriteWorkflows: false });
     expect([...filesToWrite.keys()]).toEqual([]);
     expect(manualWorkflowChanges.map(({ path }) => path)).toEqual(['a.yml', 'b.yml', 'e.yml']);
     expect(workflowPatch({ path: 'a.yml', oldText: 'one\n', newText: 'two\n' }).split('\n').slice(-2)).toEqual([

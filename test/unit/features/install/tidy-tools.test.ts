@@ -47,7 +47,9 @@ describe('.prettierignore', () => {
   it('is not removed by an update that has no line to add', () => {
     const action = { '.prettierignore': 'a', '../.prettierignore': 'b' };
     const there = new Map(Object.entries(action));
-    expect(planUpdate({ ...EMPTY_RELEASE, action }, EMPTY_RELEASE, there, true).filesToRemove).toEqual([]);
+    expect(
+      planUpdate({ ...EMPTY_RELEASE, action }, EMPTY_RELEASE, there, { mayWriteWorkflows: true }).filesToRemove,
+    ).toEqual([]);
   });
 });
 
@@ -64,7 +66,7 @@ describe('an update of a workflow with another pin', () => {
     ['takes a lowered pin for an edit', pinned(19), pinned(20, NEW), undefined, 1],
     ['sees an edit beside a raised pin', pinned(21, '# ours\n'), pinned(20, NEW), undefined, 1],
   ])('%s', (_, own, next, written, manual) => {
-    const plan = planUpdate(release(pinned(20)), release(next), new Map([[DRIFT, own]]), true);
+    const plan = planUpdate(release(pinned(20)), release(next), new Map([[DRIFT, own]]), { mayWriteWorkflows: true });
     expect([plan.filesToWrite.get(DRIFT), plan.manualWorkflowChanges.length]).toEqual([written, manual]);
   });
 });

@@ -46,6 +46,6 @@ it('`compile` writes the times, and an update keeps them', () => {
   const old = bundledReleaseFiles('');
   const released = `${old.workflows[WINDOW_WORKFLOW_PATH]}# newer\n`;
   const next = { ...old, workflows: { [WINDOW_WORKFLOW_PATH]: released } };
-  const { filesToWrite } = planUpdate(old, next, new Map([[WINDOW_WORKFLOW_PATH, own]]), true);
+  const { filesToWrite } = planUpdate(old, next, new Map([[WINDOW_WORKFLOW_PATH, own]]), { mayWriteWorkflows: true });
   expect(filesToWrite.get(WINDOW_WORKFLOW_PATH)).toBe(`${own}# newer\n`);
 });

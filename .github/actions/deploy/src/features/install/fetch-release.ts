@@ -35,43 +35,48 @@ export async function fetchRelease(
   sha256: string | null,
   env: ProcessEnvironment,
 ): Promise<FetchedRelease> {
-  if (existsSync(source)) return statSync(source).isDirectory() ? inFolder(source) : fromFile(source, folder, sha256);
-  if (isGitUrl(source)) return clone(source, folder);
+  if (existsSync(source))
+    return statSync(source).isDirectory() ? releaseInFolder(source) : releaseFromFile(source, folder, sha256);
+  if (isGitUrl(source)) return cloneRelease(source, folder);
+
   const location = parseReleaseLocation(source, env);
   if (location === null) throw new NoReleaseError(`${source} is not a folder, file, git URL or GitHub release.`, HINT);
+
   const { tarballPath, checksumsText } = await downloadRelease(location, folder, env);
-  return fromFile(tarballPath, folder, sha256 ?? digestIn(checksumsText, basename(tarballPath)));
+  return releaseFromFile(tarballPath, folder, sha256 ?? requireDigest(checksumsText, basename(tarballPath)));
 }
 
 const isGitUrl = (source: string): boolean => /^(git\+)?[a-z]+:\/\/|^[\w.-]+@[\w.-]+:|\.git(#.*)?$/.test(source);
 
-function inFolder(folder: string): FetchedRelease {
+function releaseInFolder(folder: string): FetchedRelease {
   const programPath = resolve(folder, PROGRAM_PATH);
-  if (!existsSync(programPath)) throw refused(`${folder} has no ${PROGRAM_PATH}`);
+  if (!existsSync(programPath)) throw releaseError(`${folder} has no ${PROGRAM_PATH}`);
   return { programPath, checksumSentence: '' };
 }
 
-async function fromFile(file: string, folder: string, sha256: string | null): Promise<FetchedRelease> {
+async function releaseFromFile(file: string, folder: string, sha256: string | null): Promise<FetchedRelease> {
   const digest = createHash('sha256').update(readFileSync(file)).digest('hex');
-  const beside = join(dirname(file), 'SHA256SUMS');
-  const wanted = sha256 ?? (existsSync(beside) ? digestIn(readFileSync(beside, 'utf8'), basename(file)) : null);
-  if (wanted !== null && wanted.toLowerCase() !== digest)
-    throw refused(`${basename(file)} has the SHA-256 ${digest}, and ${wanted} was expected`);
-  const checksumSentence = `SHA-256 ${digest}${wanted === null ? '; nothing to compare it with' : ', as expected'}`;
+  const checksumsFile = join(dirname(file), 'SHA256SUMS');
+  const expectedDigest =
+    sha256 ?? (existsSync(checksumsFile) ? requireDigest(readFileSync(checksumsFile, 'utf8'), basename(file)) : null);
+  if (expectedDigest !== null && expectedDigest.toLowerCase() !== digest)
+    throw releaseError(`${basename(file)} has the SHA-256 ${digest}, and ${expectedDigest} was expected`);
+
+  const checksumSentence = `SHA-256 ${digest}${expectedDigest === null ? '; nothing to compare it with' : ', as expected'}`;
   if (!/\.(tgz|tar\.gz)$/.test(file)) return { programPath: resolve(file), checksumSentence };
-  return { programPath: await unpack(file, folder), checksumSentence };
+  return { programPath: await unpackProgram(file, folder), checksumSentence };
 }
 
-function digestIn(sums: string, name: string): string {
+function requireDigest(sums: string, name: string): string {
   const digest = digestInChecksums(sums, name);
-  if (digest === null) throw refused(`SHA256SUMS has no digest of ${name}`);
+  if (digest === null) throw releaseError(`SHA256SUMS has no digest of ${name}`);
   return digest;
 }
 
 /** Extracts this program's bundle from a tarball that `npm pack` wrote, and returns the bundle's path. */
-async function unpack(tarball: string, folder: string): Promise<string> {
+async function unpackProgram(tarball: string, folder: string): Promise<string> {
   const program = join(folder, 'index.cjs');
-  let found = false;
+  let hasProgram = false;
   const entries = extract();
   const reading = (async () => {
     for await (const entry of entries) {
@@ -79,35 +84,38 @@ async function unpack(tarball: string, folder: string): Promise<string> {
       for await (const chunk of entry) chunks.push(chunk as Buffer);
       if (entry.header.name !== `package/${PROGRAM_PATH}`) continue;
       writeFileSync(program, Buffer.concat(chunks));
-      found = true;
+      hasProgram = true;
     }
   })();
+
   await Promise.all([pipeline(createReadStream(tarball), createGunzip(), entries), reading]).catch(error => {
-    throw refused(`${basename(tarball)} cannot be unpacked: ${error instanceof Error ? error.message : error}`);
+    throw releaseError(`${basename(tarball)} cannot be unpacked: ${error instanceof Error ? error.message : error}`);
   });
-  if (!found) throw refused(`${basename(tarball)} does not hold ${PROGRAM_PATH}`);
+  if (!hasProgram) throw releaseError(`${basename(tarball)} does not hold ${PROGRAM_PATH}`);
   return program;
 }
 
 /** Gets a release by cloning its git repository. @param source a URL that may end in `#BRANCH-OR-TAG` */
-async function clone(source: string, folder: string): Promise<FetchedRelease> {
+async function cloneRelease(source: string, folder: string): Promise<FetchedRelease> {
   const [url = '', branch] = source.replace(/^git\+/, '').split('#');
-  const into = join(folder, 'clone');
-  const words = [
+  const cloneFolder = join(folder, 'clone');
+  const branchOption = branch === undefined ? [] : [`--branch=${branch}`];
+  const { exitCode, stderr } = await runProgram('git', [
     'clone',
     '--quiet',
     '--depth=1',
-    ...(branch === undefined ? [] : [`--branch=${branch}`]),
+    ...branchOption,
     '--',
     url,
-    into,
-  ];
-  const { exitCode, stderr } = await runProgram('git', words);
+    cloneFolder,
+  ]);
   if (exitCode !== 0) throw new NoReleaseError(`${url} cannot be cloned: ${stderr.trim()}.`, HINT);
-  const { stdout } = await runProgram('git', ['-C', into, 'rev-parse', 'HEAD']);
-  return { ...inFolder(into), checksumSentence: `commit ${stdout.trim()}` };
+
+  const { stdout } = await runProgram('git', ['-C', cloneFolder, 'rev-parse', 'HEAD']);
+  return { ...releaseInFolder(cloneFolder), checksumSentence: `commit ${stdout.trim()}` };
 }
 
 const HINT = 'Name a source: OWNER/REPOSITORY, a tarball, a folder, or a git URL. Nothing was changed.';
 
-const refused = (what: string): DeployError => new DeployError({ code: 'E_RELEASE', message: `${what}.`, hint: HINT });
+const releaseError = (reason: string): DeployError =>
+  new DeployError({ code: 'E_RELEASE', message: `${reason}.`, hint: HINT });

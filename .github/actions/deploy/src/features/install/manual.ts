@@ -160,19 +160,19 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = Object.fromEntries
 ]);
 
 /** The manual pages that moved into docs/. Releases 0.2.0 and 0.3.0 had them next to the manual's README.md. */
-const MOVED = ['cluster-yaml.md', 'github.md'];
+const MOVED_PAGES = ['cluster-yaml.md', 'github.md'];
 
 /**
  * Adds a redirect page at the old path of each moved manual page that the user's README still links to. The links
  * themselves cannot be corrected, because an update never edits the user's README.
  */
 export function withMovedPageRedirects(release: ProgramRelease, readme: string): ProgramRelease {
-  const pointers = MOVED.map(
+  const redirects = MOVED_PAGES.map(
     name =>
       [
         `.github/actions/deploy/${name}`,
         `This page is now [docs/${name}](docs/${name}). The [manual](README.md) lists all pages.\n`,
       ] as const,
   ).filter(([path]) => readme.includes(path));
-  return { ...release, action: { ...release.action, ...Object.fromEntries(pointers) } };
+  return { ...release, action: { ...release.action, ...Object.fromEntries(redirects) } };
 }

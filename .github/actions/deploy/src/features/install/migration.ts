@@ -43,87 +43,101 @@ export interface TemplateMigrationInput {
 }
 
 /** Plans which files the `migrate` command writes and removes. Everything that the user wrote or changed is kept. */
-export function planTemplateMigration({
-  trackedFiles,
-  template,
-  starterFiles,
-  programFiles,
-  deletedStarterFiles,
-}: TemplateMigrationInput): TemplateMigrationPlan {
+export function planTemplateMigration(input: TemplateMigrationInput): TemplateMigrationPlan {
+  const { trackedFiles, template, starterFiles, programFiles } = input;
   const manifest = parseJsonFile(trackedFiles, 'package.json');
   const scripts = ownerScripts(manifest, template.packageJsons, NPM_SCRIPTS);
   const workflows = [...trackedFiles].filter(([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text));
   const commands = [...Object.values(scripts), ...workflows.flatMap(([, text]) => startedByNpx(text))];
-  const uses = findCodeDependencies(trackedFiles, path => !template.hasPath(path), commands);
-  const next = migratedManifest({
+  const dependencies = findCodeDependencies(trackedFiles, path => !template.hasPath(path), commands);
+  const newManifest = migratedManifest({
     currentPackageJson: manifest,
     templatePackageJsons: template.packageJsons,
     npmScripts: NPM_SCRIPTS,
-    isPackageUsed: uses.isPackageUsed,
-    hasOwnCode: uses.hasOwnCode,
+    isPackageUsed: dependencies.isPackageUsed,
+    hasOwnCode: dependencies.hasOwnCode,
   });
 
-  const filesToWrite = new Map<string, string>();
-  if (next !== null) filesToWrite.set('package.json', `${JSON.stringify(next, null, 2)}\n`);
-  const changedWorkflows = new Map<string, string>();
-  for (const [path, text] of starterFiles) {
-    const old = trackedFiles.get(path);
-    if (old === text || path === 'package.json') continue;
-    if (old === undefined) {
-      if (!deletedStarterFiles.has(path)) filesToWrite.set(path, text);
-    } else if (template.isUnchanged(path, old)) filesToWrite.set(path, text);
-    else if (isWorkflow(path)) changedWorkflows.set(path, text);
-    else if (path === 'README.md') {
-      const own = template.ownersReadmeChapters(old);
-      if (own !== null) filesToWrite.set(path, own === '' ? text : `${text}\n${own}\n`);
-    }
-  }
+  const { starterFilesToWrite, editedWorkflows } = planStarterFiles(input);
+  const manifestToWrite =
+    newManifest === null ? [] : [['package.json', `${JSON.stringify(newManifest, null, 2)}\n`] as const];
+  const filesToWrite = new Map([...manifestToWrite, ...starterFilesToWrite, ...programFiles]);
 
-  const filesToKeepAsOrig = [...programFiles.keys()].filter(path => {
-    const old = trackedFiles.get(path);
-    return (
-      old !== undefined &&
-      !path.includes('/dist/') &&
-      path !== PRETTIER_IGNORE &&
-      old !== programFiles.get(path) &&
-      !template.isUnchanged(path, old)
-    );
-  });
-  for (const [path, text] of programFiles) filesToWrite.set(path, text);
+  const keepsPackages = DEPENDENCY_KEYS.some(key => key in (newManifest ?? manifest));
+  const isNeeded = (path: string): boolean =>
+    filesToWrite.has(path) ||
+    starterFiles.has(path) ||
+    dependencies.importedFiles.has(path) ||
+    (path === '.npmrc' && keepsPackages);
+  const filesToRemove = [...trackedFiles]
+    .filter(([path, text]) => !isNeeded(path) && template.isUnchanged(path, text))
+    .map(([path]) => path);
 
-  const keepsPackages = DEPENDENCY_KEYS.some(key => key in (next ?? manifest));
-  const filesToRemove = [...trackedFiles].flatMap(([path, text]) => {
-    const needed = uses.importedFiles.has(path) || (path === '.npmrc' && keepsPackages);
-    return !filesToWrite.has(path) && !starterFiles.has(path) && !needed && template.isUnchanged(path, text)
-      ? [path]
-      : [];
-  });
-  const gone = new Set(filesToRemove);
-  const folders = new Set(filesToRemove.map(path => dirname(path)).filter(folder => folder !== '.'));
-  const ownerFilesThatStay = [...trackedFiles.keys()].filter(
-    path =>
-      !gone.has(path) &&
-      !filesToWrite.has(path) &&
-      path !== PROGRAM_PATH &&
-      (template.hasPath(path) || folders.has(dirname(path))),
+  const removedFiles = new Set(filesToRemove);
+  const templateFolders = new Set(filesToRemove.map(path => dirname(path)).filter(folder => folder !== '.'));
+  const ownerFilesThatStay = [...trackedFiles.keys()]
+    .filter(path => !removedFiles.has(path) && !filesToWrite.has(path) && path !== PROGRAM_PATH)
+    .filter(path => template.hasPath(path) || templateFolders.has(dirname(path)));
+
+  const removedScripts = scriptsMissingFrom(newManifest, manifest);
+  const ownerTexts = [
+    ...workflows.map(([path, text]) => ({ usedBy: path, text })),
+    ...Object.entries(scripts).map(([name, text]) => ({ usedBy: `the script ${name} in package.json`, text })),
+  ];
+  const removedButStillUsed = ownerTexts.flatMap(({ usedBy, text }) =>
+    findMentions(text, removedScripts, removedFiles).map(fileOrScript => ({ usedBy, fileOrScript })),
   );
-  const dropped = new Set(
-    Object.keys((manifest['scripts'] as object | undefined) ?? {}).filter(
-      name => next !== null && !(name in (next['scripts'] as object)),
-    ),
-  );
-  const removedButStillUsed = [
-    ...workflows.map(([path, text]) => ({ by: path, text })),
-    ...Object.entries(scripts).map(([name, text]) => ({ by: `the script ${name} in package.json`, text })),
-  ].flatMap(({ by, text }) => usedBy(text, dropped, gone).map(fileOrScript => ({ usedBy: by, fileOrScript })));
+
   return {
     filesToRemove,
     filesToWrite,
-    filesToKeepAsOrig,
-    editedWorkflows: changedWorkflows,
+    filesToKeepAsOrig: editedProgramFiles(input),
+    editedWorkflows,
     ownerFilesThatStay,
     removedButStillUsed,
   };
+}
+
+/** Decides on each starter file except package.json. A file that the owner has edited or deleted stays that way. */
+function planStarterFiles({ trackedFiles, template, starterFiles, deletedStarterFiles }: TemplateMigrationInput): {
+  readonly starterFilesToWrite: TextsByPath;
+  readonly editedWorkflows: TextsByPath;
+} {
+  const starterFilesToWrite = new Map<string, string>();
+  const editedWorkflows = new Map<string, string>();
+
+  for (const [path, text] of starterFiles) {
+    const oldText = trackedFiles.get(path);
+    if (oldText === text || path === 'package.json') continue;
+
+    if (oldText === undefined) {
+      if (!deletedStarterFiles.has(path)) starterFilesToWrite.set(path, text);
+    } else if (template.isUnchanged(path, oldText)) {
+      starterFilesToWrite.set(path, text);
+    } else if (isWorkflow(path)) {
+      editedWorkflows.set(path, text);
+    } else if (path === 'README.md') {
+      const ownChapters = template.ownersReadmeChapters(oldText);
+      if (ownChapters !== null) starterFilesToWrite.set(path, ownChapters === '' ? text : `${text}\n${ownChapters}\n`);
+    }
+  }
+  return { starterFilesToWrite, editedWorkflows };
+}
+
+function editedProgramFiles({ trackedFiles, template, programFiles }: TemplateMigrationInput): string[] {
+  return [...programFiles.keys()].filter(path => {
+    const oldText = trackedFiles.get(path);
+    if (oldText === undefined || path.includes('/dist/') || path === PRETTIER_IGNORE) return false;
+    return oldText !== programFiles.get(path) && !template.isUnchanged(path, oldText);
+  });
+}
+
+/** @param newManifest null if package.json stays as it is */
+function scriptsMissingFrom(newManifest: PackageJson | null, oldManifest: PackageJson): Set<string> {
+  if (newManifest === null) return new Set();
+
+  const newScripts = asStringRecord(newManifest['scripts']);
+  return new Set(Object.keys(asStringRecord(oldManifest['scripts'])).filter(name => !(name in newScripts)));
 }
 
 const isWorkflow = (path: string): boolean => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path);
@@ -132,14 +146,14 @@ const startedByNpx = (text: string): string[] =>
   [...text.matchAll(/\b(?:npx|npm exec)\s+(?:-\S+\s+)*(\S+)/g)].map(([, name = '']) => name);
 
 /** Finds the removed npm scripts and files that a text still names. */
-function usedBy(text: string, scripts: ReadonlySet<string>, files: ReadonlySet<string>): string[] {
-  const run = [...text.matchAll(/\bnpm (?:run(?:-script)? (?:-\S+ )*)?([\w:-]+)/g)].flatMap(([, name = '']) =>
+function findMentions(text: string, scripts: ReadonlySet<string>, files: ReadonlySet<string>): string[] {
+  const scriptCalls = [...text.matchAll(/\bnpm (?:run(?:-script)? (?:-\S+ )*)?([\w:-]+)/g)].flatMap(([, name = '']) =>
     scripts.has(name) ? [npmScriptCall(name)] : [],
   );
   const paths = [...text.matchAll(/[\w.@-]+(?:\/[\w.@-]+)+/g)].flatMap(([path]) =>
     files.has(join(path)) ? [join(path)] : [],
   );
-  return [...new Set([...run, ...paths])];
+  return [...new Set([...scriptCalls, ...paths])];
 }
 
 export type StringRecord = Readonly<Record<string, string>>;
@@ -162,7 +176,7 @@ export interface PackageJsonMigrationInput {
 /** The keys of package.json that tell Node how to load the code in the repository. */
 const MODULE_KEYS = ['type', 'imports'];
 const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies'];
-const words = (value: unknown): StringRecord =>
+const asStringRecord = (value: unknown): StringRecord =>
   typeof value === 'object' && value !== null ? (value as StringRecord) : {};
 
 /**
@@ -175,16 +189,19 @@ function ownerScripts(
   released: readonly PackageJson[],
   commands: StringRecord,
 ): StringRecord {
-  const all = released.flatMap(one => Object.entries(words(one['scripts'])));
-  const replaced = all.flatMap(([name, old]) => (name in commands ? [[old, commands[name] ?? ''] as const] : []));
+  const templateScripts = released.flatMap(manifest => Object.entries(asStringRecord(manifest['scripts'])));
+  const replacements = templateScripts.flatMap(([name, oldCommand]) =>
+    name in commands ? [{ oldCommand, newCommand: commands[name] ?? '' }] : [],
+  );
   // Replace the longest commands first, because one such as `repair` is a prefix of others.
-  replaced.sort(([one], [other]) => other.length - one.length);
-  const own = Object.entries(words(scripts)).filter(
-    ([name, text]) => !all.some(one => isDeepStrictEqual(one, [name, text])),
+  replacements.sort((a, b) => b.oldCommand.length - a.oldCommand.length);
+  const withNewCommands = (script: string): string =>
+    replacements.reduce((text, { oldCommand, newCommand }) => text.replaceAll(oldCommand, () => newCommand), script);
+
+  const ownScripts = Object.entries(asStringRecord(scripts)).filter(
+    script => !templateScripts.some(templateScript => isDeepStrictEqual(templateScript, script)),
   );
-  return Object.fromEntries(
-    own.map(([name, text]) => [name, replaced.reduce((now, [old, to]) => now.replaceAll(old, () => to), text)]),
-  );
+  return Object.fromEntries(ownScripts.map(([name, text]) => [name, withNewCommands(text)]));
 }
 
 /**
@@ -198,27 +215,29 @@ function migratedManifest({
   isPackageUsed,
   hasOwnCode,
 }: PackageJsonMigrationInput): PackageJson | null {
-  const own = ownerScripts(currentPackageJson, templatePackageJsons, npmScripts);
-  if (Object.keys(own).length === Object.keys(words(currentPackageJson['scripts'])).length) return null;
-  const stays = ([key, value]: readonly [string, unknown]): boolean =>
-    (MODULE_KEYS.includes(key) && hasOwnCode) || !templatePackageJsons.some(one => isDeepStrictEqual(one[key], value));
-  const rest = Object.entries(currentPackageJson).filter(
-    ([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key),
-  );
+  const ownScripts = ownerScripts(currentPackageJson, templatePackageJsons, npmScripts);
+  const scriptCount = Object.keys(asStringRecord(currentPackageJson['scripts'])).length;
+  if (Object.keys(ownScripts).length === scriptCount) return null;
+
+  const isTemplateField = (key: string, value: unknown): boolean =>
+    templatePackageJsons.some(manifest => isDeepStrictEqual(manifest[key], value));
+  const keptFields = Object.entries(currentPackageJson)
+    .filter(([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key))
+    .filter(([key, value]) => (MODULE_KEYS.includes(key) && hasOwnCode) || !isTemplateField(key, value));
+
+  const isTemplatePackage = (name: string, version: string): boolean =>
+    templatePackageJsons.some(manifest => DEPENDENCY_KEYS.some(key => asStringRecord(manifest[key])[name] === version));
   const packages = DEPENDENCY_KEYS.map(key => {
-    const all = Object.entries(words(currentPackageJson[key]));
-    const kept = all.filter(
-      ([name, version]) =>
-        isPackageUsed(name) ||
-        !templatePackageJsons.some(one => DEPENDENCY_KEYS.some(of => words(one[of])[name] === version)),
-    );
+    const declared = Object.entries(asStringRecord(currentPackageJson[key]));
+    const kept = declared.filter(([name, version]) => isPackageUsed(name) || !isTemplatePackage(name, version));
     return [key, Object.fromEntries(kept)] as const;
   });
+
   return {
     private: true,
     engines: { node: '>=20.19' },
-    ...Object.fromEntries(rest.filter(stays)),
-    scripts: { ...npmScripts, ...own },
+    ...Object.fromEntries(keptFields),
+    scripts: { ...npmScripts, ...ownScripts },
     ...Object.fromEntries(packages.filter(([, kept]) => Object.keys(kept).length > 0)),
   };
 }
@@ -235,10 +254,10 @@ interface PackageLock {
 }
 
 /** Parses a JSON file of the repository. It may begin with a byte order mark, which editors on Windows write. */
-const parseJsonFile = (there: TextsByPath, path: string): PackageJson =>
-  JSON.parse((there.get(path) ?? '{}').replace(/^\ufeff/, ''));
+const parseJsonFile = (files: TextsByPath, path: string): PackageJson =>
+  JSON.parse((files.get(path) ?? '{}').replace(/^\ufeff/, ''));
 
-const CODE = /\.[cm]?[jt]sx?$/;
+const CODE_FILE = /\.[cm]?[jt]sx?$/;
 const IMPORT = /\b(?:from|import|require)\s*\(?\s*['"]([^'"\n]+)['"]/g;
 const ENDINGS = ['', '.ts', '.js', '.mjs', '.cjs', '/index.ts', '/index.js'];
 
@@ -248,38 +267,53 @@ const ENDINGS = ['', '.ts', '.js', '.mjs', '.cjs', '/index.ts', '/index.js'];
  * @param commands command lines, whose programs count too
  */
 function findCodeDependencies(
-  there: TextsByPath,
+  files: TextsByPath,
   isOwn: (path: string) => boolean,
   commands: readonly string[],
 ): UserCodeDependencies {
-  const { packages } = parseJsonFile(there, 'package-lock.json') as PackageLock;
-  const { imports = {} } = parseJsonFile(there, 'package.json') as {
+  const { packages } = parseJsonFile(files, 'package-lock.json') as PackageLock;
+  const { imports = {} } = parseJsonFile(files, 'package.json') as {
     readonly imports?: Readonly<Record<string, string>>;
   };
-  const names = new Set(commands.flatMap(command => command.split(/[^\w@/.-]+/)));
+  const usedNames = new Set(commands.flatMap(command => command.split(/[^\w@/.-]+/)));
+  const ownCodeFiles = [...files.keys()].filter(
+    path => CODE_FILE.test(path) && !path.includes('/dist/') && isOwn(path),
+  );
+
   const importedFiles = new Set<string>();
-  const own = [...there.keys()].filter(path => CODE.test(path) && !path.includes('/dist/') && isOwn(path));
-  const open = [...own];
-  for (let path = open.pop(); path !== undefined; path = open.pop())
-    for (const [, name = ''] of (there.get(path) ?? '').matchAll(IMPORT)) {
-      const to = pathOf(name, path, imports);
-      if (to === null) names.add(name.split('/', name.startsWith('@') ? 2 : 1).join('/'));
-      const found = to === null ? undefined : ENDINGS.map(end => `${to}${end}`).find(one => there.has(one));
-      if (found === undefined || importedFiles.has(found)) continue;
-      importedFiles.add(found);
-      open.push(found);
+  const filesToScan = [...ownCodeFiles];
+  for (let path = filesToScan.pop(); path !== undefined; path = filesToScan.pop()) {
+    for (const [, specifier = ''] of (files.get(path) ?? '').matchAll(IMPORT)) {
+      const target = resolveImport(specifier, path, imports);
+      if (target === null) {
+        usedNames.add(packageOfSpecifier(specifier));
+        continue;
+      }
+
+      const imported = ENDINGS.map(ending => `${target}${ending}`).find(candidate => files.has(candidate));
+      if (imported === undefined || importedFiles.has(imported)) continue;
+      importedFiles.add(imported);
+      filesToScan.push(imported);
     }
-  const programs = (name: string): string[] => Object.keys(packages?.[`node_modules/${name}`]?.bin ?? {});
+  }
+
+  const programsOf = (name: string): string[] => Object.keys(packages?.[`node_modules/${name}`]?.bin ?? {});
   return {
     importedFiles,
-    isPackageUsed: name => [name, ...programs(name)].some(one => names.has(one)),
-    hasOwnCode: own.length > 0,
+    isPackageUsed: name => usedNames.has(name) || programsOf(name).some(program => usedNames.has(program)),
+    hasOwnCode: ownCodeFiles.length > 0,
   };
 }
 
+const packageOfSpecifier = (specifier: string): string =>
+  specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
+
 /** Resolves an import specifier to a path in the repository. @returns null if it names an npm package */
-function pathOf(name: string, from: string, imports: Readonly<Record<string, string>>): string | null {
-  if (/^\.\.?\//.test(name)) return join(dirname(from), name);
-  const [start, to] = Object.entries(imports).find(([key]) => name.startsWith(key.replace('*', ''))) ?? [];
-  return start === undefined || to === undefined ? null : join(to.replace('*', name.slice(start.length - 1)));
+function resolveImport(specifier: string, importer: string, imports: Readonly<Record<string, string>>): string | null {
+  if (/^\.\.?\//.test(specifier)) return join(dirname(importer), specifier);
+
+  const [pattern, target] = Object.entries(imports).find(([key]) => specifier.startsWith(key.replace('*', ''))) ?? [];
+  return pattern === undefined || target === undefined
+    ? null
+    : join(target.replace('*', specifier.slice(pattern.length - 1)));
 }

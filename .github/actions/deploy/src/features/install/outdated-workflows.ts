@@ -24,16 +24,20 @@ const ADDED_IN: Readonly<Record<string, string>> = {
 /**
  * Whether a missing workflow has yet to arrive, and was not deleted: another one is still older than it, although that
  * one has changed since.
- * @param there the files of the repository
+ * @param repositoryFiles the files of the repository
  */
-export function isWorkflowNewerThan(path: string, released: ProgramRelease['workflows'], there: TextsByPath): boolean {
+export function isWorkflowNewerThan(
+  path: string,
+  released: ProgramRelease['workflows'],
+  repositoryFiles: TextsByPath,
+): boolean {
   const added = ADDED_IN[path];
   if (added === undefined) return false;
 
   const isOlder = (text: string): boolean => isNewerProgramVersion(added, versionOfWorkflow(text));
   return Object.entries(released).some(([otherPath, current]) => {
-    const own = there.get(otherPath) ?? '';
-    return usesOurAction(own) && isOlder(own) && !isOlder(current);
+    const copy = repositoryFiles.get(otherPath) ?? '';
+    return usesOurAction(copy) && isOlder(copy) && !isOlder(current);
   });
 }
 

@@ -11,7 +11,7 @@ import type { ProgramRelease, TextsByPath } from './release.ts';
 
 export interface NewClusterSettings {
   readonly name: string;
-  /** At least one address; the first machine founds the cluster. */
+  /** At least one address; the first machine bootstraps the cluster. */
   readonly hosts: readonly string[];
   /** By address, the alias of ~/.ssh/config without which SSH does not reach a machine. */
   readonly sshAliases?: Readonly<Record<string, string>>;
@@ -43,6 +43,7 @@ export function newClusterYaml({
   const [first] = hosts;
   const policy = hosts.length < 3 ? { default_replication_num: hosts.length } : {};
   const defaults = { ...(ssh && { ssh }), ...(deploy_dir && { deploy_dir }) };
+
   const text = stringify({
     cluster: name,
     starrocks: { version, ...(password && { password }) },
@@ -50,11 +51,11 @@ export function newClusterYaml({
     ...policy,
     ...(Object.keys(defaults).length > 0 && { defaults }),
     hosts: hosts.map(address => {
-      const own = {
+      const ownSsh = {
         ...(Object.hasOwn(sshAliases, address) && { ssh_host: sshAliases[address] }),
         ...(Object.hasOwn(sshPorts, address) && { port: sshPorts[address] }),
       };
-      return Object.keys(own).length === 0 ? address : { address, ssh: own };
+      return Object.keys(ownSsh).length === 0 ? address : { address, ssh: ownSsh };
     }),
   });
   return `${yamlSchemaComment(SCHEMA_PATH)}\n${text}`;
@@ -135,19 +136,24 @@ export const PACKAGE_JSON = 'package.json';
  * @param manifest the text of the repository's package.json, or null
  */
 export function addMissingNpmScripts(release: ProgramRelease, manifest: string | null): ProgramRelease {
-  const there = parsed(manifest);
-  const scripts = there?.scripts ?? {};
+  const packageJson = parsePackageJson(manifest);
+  const scripts = packageJson?.scripts ?? {};
   const commands = Object.entries(NPM_SCRIPTS);
   const missing = commands.filter(([name]) => !Object.hasOwn(scripts, name));
-  // Leave a package.json alone that has none of our scripts.
-  if (missing.length === 0 || !commands.some(([name, text]) => scripts[name] === text)) return release;
+  const hasOurScripts = commands.some(([name, text]) => scripts[name] === text);
+  if (missing.length === 0 || !hasOurScripts) return release;
+
   const indent = /^[ \t]+(?=")/m.exec(manifest ?? '')?.[0] ?? 2;
-  const json = JSON.stringify({ ...there, scripts: { ...scripts, ...Object.fromEntries(missing) } }, null, indent);
+  const json = JSON.stringify(
+    { ...packageJson, scripts: { ...scripts, ...Object.fromEntries(missing) } },
+    null,
+    indent,
+  );
   const text = `${json}\n`.replaceAll('\n', manifest?.includes('\r\n') === true ? '\r\n' : '\n');
   return { ...release, action: { ...release.action, [PACKAGE_JSON]: text } };
 }
 
-function parsed(manifest: string | null): { readonly scripts?: Readonly<Record<string, unknown>> } | null {
+function parsePackageJson(manifest: string | null): { readonly scripts?: Readonly<Record<string, unknown>> } | null {
   try {
     return JSON.parse(manifest ?? 'null');
   } catch {

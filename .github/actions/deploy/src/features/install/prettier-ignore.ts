@@ -20,10 +20,10 @@ export function prettierIgnoreUpdates(folder: string): TextsByPath {
     (top === null ? [folder] : [folder, top]).flatMap(place => {
       const file = join(place, PRETTIER_IGNORE);
       const prefix = withSlashes(relative(place, folder)).replace(/[\\*?[\]]/g, '\\$&');
-      const own = readBytesIfExists(file)?.toString() ?? '';
+      const oldText = readBytesIfExists(file)?.toString() ?? '';
       const patterns = OUR_PATHS.map(path => `${prefix && `/${prefix}`}/${path}`);
-      const text = withPatterns(own, patterns);
-      return text === own ? [] : [[withSlashes(relative(folder, file)), text] as const];
+      const text = withPatterns(oldText, patterns);
+      return text === oldText ? [] : [[withSlashes(relative(folder, file)), text] as const];
     }),
   );
 }
@@ -33,7 +33,8 @@ function withPatterns(text: string, patterns: readonly string[]): string {
   const mentioned = new Set(text.split('\n').map(line => line.replace(/^[#!]/, '').trim()));
   const missing = patterns.filter(pattern => !mentioned.has(pattern));
   if (missing.length === 0) return text;
-  const gap = text === '' ? [] : text.endsWith('\n') ? [''] : ['', ''];
-  const lines = [...gap, '# starrocks-ha writes these files.', ...missing, ''];
+
+  const separator = text.endsWith('\n') ? [''] : ['', ''];
+  const lines = [...(text === '' ? [] : separator), '# starrocks-ha writes these files.', ...missing, ''];
   return text + lines.join(text.includes('\r\n') ? '\r\n' : '\n');
 }

@@ -21,15 +21,18 @@ export async function findProgramOrigin(
   source: string,
   env: ProcessEnvironment,
 ): Promise<ProgramOrigin> {
-  const [version, location] = [versionClaimedBy(program), parseReleaseLocation(source, env)];
+  const version = versionClaimedBy(program);
+  const location = parseReleaseLocation(source, env);
   if (location === null)
     return { kind: 'unknown', reason: 'The base commit does not take its updates from releases on GitHub.' };
   if (version === null) return { kind: 'unknown', reason: 'The file names no version.' };
+
   const publisher = `${location.host}/${location.repository}`;
   try {
     const published = digestInChecksums(await fetchChecksums({ ...location, tag: `v${version}` }, env), PROGRAM_ASSET);
     if (published === null)
       return { kind: 'unknown', reason: `${publisher} has no checksum of the program ${version}.` };
+
     const digest = createHash('sha256').update(program).digest('hex');
     return { kind: digest === published ? 'published' : 'modified', version, publisher };
   } catch (error) {

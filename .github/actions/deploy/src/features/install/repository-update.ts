@@ -64,47 +64,44 @@ export const isUnmigratedTemplateRepository = (folder: string): boolean =>
  */
 export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment): Promise<PreparedUpdate | null> {
   const { repositoryFolder, mayWriteWorkflows } = input;
-  const installed = join(repositoryFolder, PROGRAM_PATH);
-  const there = readBytesIfExists(installed);
-  if (there === null || isUnmigratedTemplateRepository(repositoryFolder)) throw noProgram(repositoryFolder);
-  const isRepair = input.source === '' && canRepairFromRunningProgram(there);
-  const source = isRepair ? runningProgramPath() : input.source || originOf(repositoryFolder);
-  const work = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
-  const close = () => rmSync(work, { recursive: true, force: true });
+  const installedPath = join(repositoryFolder, PROGRAM_PATH);
+  const installedProgram = readBytesIfExists(installedPath);
+  if (installedProgram === null || isUnmigratedTemplateRepository(repositoryFolder))
+    throw noProgramError(repositoryFolder);
+
+  const isRepair = input.source === '' && canRepairFromRunningProgram(installedProgram);
+  const source = isRepair ? runningProgramPath() : input.source || readUpdateSource(repositoryFolder);
+  const workFolder = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
+  const close = () => rmSync(workFolder, { recursive: true, force: true });
+
   try {
-    const { programPath, checksumSentence } = await fetchRelease(source, work, input.sha256, env);
+    const { programPath, checksumSentence } = await fetchRelease(source, workFolder, input.sha256, env);
     const next = await readReleaseFiles(programPath, repositoryFolder);
     // A damaged program cannot list its files, and must still be replaceable.
-    const old = (await nullOnDeployError(readReleaseFiles(installed, repositoryFolder))) ?? {
+    const old = (await nullOnDeployError(readReleaseFiles(installedPath, repositoryFolder))) ?? {
       ...next,
-      version: versionClaimedBy(there) ?? next.version,
+      version: versionClaimedBy(installedProgram) ?? next.version,
     };
     if (isNewerProgramVersion(old.version, next.version)) {
-      if (input.source !== '') throw olderRelease(old.version, next.version);
+      if (input.source !== '') throw olderReleaseError(old.version, next.version);
       close();
       return null;
     }
-    const files = new Map(
-      [...Object.keys(old.action), ...Object.keys(next.action), ...Object.keys(next.workflows)].flatMap(path => {
-        const text = readBytesIfExists(join(repositoryFolder, path));
-        return text === null ? [] : [[path, text.toString()] as const];
-      }),
-    );
-    const plan = planUpdate(old, next, files, mayWriteWorkflows);
-    if (
-      there.equals(readFileSync(programPath)) &&
-      plan.filesToWrite.size === 0 &&
-      plan.manualWorkflowChanges.length === 0
-    ) {
+
+    const paths = [...Object.keys(old.action), ...Object.keys(next.action), ...Object.keys(next.workflows)];
+    const plan = planUpdate(old, next, readExistingFiles(repositoryFolder, paths), { mayWriteWorkflows });
+    const isSameProgram = installedProgram.equals(readFileSync(programPath));
+    if (isSameProgram && plan.filesToWrite.size === 0 && plan.manualWorkflowChanges.length === 0) {
       close();
       return null;
     }
+
     const apply = async () => {
       for (const [path, text] of plan.filesToWrite) writeFileAtomically(join(repositoryFolder, path), text);
       for (const path of plan.filesToRemove) rmSync(join(repositoryFolder, path));
       if (!isRepair) writeFileAtomically(join(repositoryFolder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
-      copyFileSync(programPath, installed);
-      return compileWithNewRelease(installed, repositoryFolder);
+      copyFileSync(programPath, installedPath);
+      return compileWithNewRelease(installedPath, repositoryFolder);
     };
     return {
       fromVersion: old.version,
@@ -122,11 +119,22 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
   }
 }
 
+function readExistingFiles(folder: string, paths: readonly string[]): TextsByPath {
+  const files = new Map<string, string>();
+  for (const path of paths) {
+    const content = readBytesIfExists(join(folder, path));
+    if (content !== null) files.set(path, content.toString());
+  }
+  return files;
+}
+
 /** Whether the repository's program is damaged, and the running one is intact and not older. */
 function canRepairFromRunningProgram(installed: Buffer): boolean {
-  const [unsealed, version] = [unsealProgram(installed), versionClaimedBy(installed)];
+  const unsealed = unsealProgram(installed);
+  const version = versionClaimedBy(installed);
   const isDamaged = unsealed === null ? version === null : !unsealed.isIntact;
   if (!isDamaged || isNewerProgramVersion(version ?? VERSION, VERSION)) return false;
+
   return unsealProgram(readFileSync(runningProgramPath()))?.isIntact === true;
 }
 
@@ -175,25 +183,28 @@ export async function compileWithNewRelease(program: string, folder: string): Pr
   });
 }
 
-const UNKNOWN = 'This repository does not say where new versions come from.';
+const UNKNOWN_SOURCE_SENTENCE = 'This repository does not say where new versions come from.';
 /** The hint for a repository whose program was copied by hand, so that `update` does not know where to look. */
-export const UNKNOWN_UPDATE_SOURCE_HINT = `${UNKNOWN} ${RELEASE_SOURCE_HINT}`;
+export const UNKNOWN_UPDATE_SOURCE_HINT = `${UNKNOWN_SOURCE_SENTENCE} ${RELEASE_SOURCE_HINT}`;
 
-function originOf(folder: string): string {
+function readUpdateSource(folder: string): string {
   const text = readBytesIfExists(join(folder, UPDATE_SOURCE_FILE_PATH));
   const { source } = text === null ? { source: '' } : JSON.parse(text.toString());
   if (typeof source === 'string' && source !== '') return source;
-  throw new NoReleaseError(UNKNOWN, `${RELEASE_SOURCE_HINT} A folder, a tarball and a git URL work too.`);
+  throw new NoReleaseError(
+    UNKNOWN_SOURCE_SENTENCE,
+    `${RELEASE_SOURCE_HINT} A folder, a tarball and a git URL work too.`,
+  );
 }
 
-const noProgram = (folder: string): DeployError =>
+const noProgramError = (folder: string): DeployError =>
   new DeployError({
     code: 'E_NO_PROGRAM',
     message: `${folder} is not a repository that \`init\` wrote.`,
     hint: `In one that was made from the template, ${quoteCommand('migrate')} makes it such a repository.`,
   });
 
-const olderRelease = (installed: string, next: string): DeployError =>
+const olderReleaseError = (installed: string, next: string): DeployError =>
   new DeployError({
     code: 'E_OLDER_RELEASE',
     message: `This repository has ${installed}, and ${next} is older.`,
@@ -220,37 +231,44 @@ interface UpdatePlan {
 
 /**
  * Plans what an update does to the files of a repository.
- * @param there the files of the repository
  * @param mayWriteWorkflows false for a workflow's token, which GitHub does not let write workflows
  */
 export function planUpdate(
   old: ProgramRelease,
   next: ProgramRelease,
-  there: TextsByPath,
-  mayWriteWorkflows: boolean,
+  repositoryFiles: TextsByPath,
+  { mayWriteWorkflows }: Pick<UpdateInput, 'mayWriteWorkflows'>,
 ): UpdatePlan {
-  const filesToWrite = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
+  const filesToWrite = new Map(
+    Object.entries(next.action).filter(([path, text]) => repositoryFiles.get(path) !== text),
+  );
   const manualWorkflowChanges: ManualWorkflowChange[] = [];
+
   for (const [path, released] of Object.entries(next.workflows)) {
-    const own = there.get(path) ?? '';
-    const from = withScheduleOfCopy(path, old.workflows[path] ?? '', own);
-    const to = withScheduleOfCopy(path, withRaisedPins(released, own), own);
-    const text = withoutAddedSecrets(own, to);
+    const copy = repositoryFiles.get(path) ?? '';
+    const oldReleased = withScheduleOfCopy(path, old.workflows[path] ?? '', copy);
+    const newText = withScheduleOfCopy(path, withRaisedPins(released, copy), copy);
+    const currentText = withoutAddedSecrets(copy, newText);
+
     // The weekly pull request cannot write workflows, so they may be older than the program.
-    const isNew = !there.has(path) && isWorkflowNewerThan(path, next.workflows, there);
-    const oldText = isNew || isAsReleased(path, withoutRaisedPins(text, from)) ? text : withRaisedPins(from, own);
+    const isNew = !repositoryFiles.has(path) && isWorkflowNewerThan(path, next.workflows, repositoryFiles);
+    const isUnedited = isNew || isAsReleased(path, withoutRaisedPins(currentText, oldReleased));
+    const oldText = isUnedited ? currentText : withRaisedPins(oldReleased, copy);
+
     // The program no longer has the text that the user has edited, so show all that differs.
-    if (oldText === to && isWorkflowOutdated(text, to))
-      manualWorkflowChanges.push({ path, oldText: text, newText: to });
-    if (oldText === to || text === to) continue;
-    // Do not bring back a workflow that the user has deleted.
-    if (oldText !== '' && !there.has(path)) continue;
-    if (mayWriteWorkflows && text === oldText) filesToWrite.set(path, withAddedSecrets(path, own, to));
-    else manualWorkflowChanges.push({ path, oldText, newText: to });
+    if (oldText === newText && isWorkflowOutdated(currentText, newText))
+      manualWorkflowChanges.push({ path, oldText: currentText, newText });
+
+    const isDeletedByUser = oldText !== '' && !repositoryFiles.has(path);
+    if (oldText === newText || currentText === newText || isDeletedByUser) continue;
+
+    if (mayWriteWorkflows && currentText === oldText) filesToWrite.set(path, withAddedSecrets(path, copy, newText));
+    else manualWorkflowChanges.push({ path, oldText, newText });
   }
-  const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
-  const filesToRemove = ofProgram.filter(
-    path => there.has(path) && !(path in next.action) && basename(path) !== PRETTIER_IGNORE,
+
+  const oldProgramFiles = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
+  const filesToRemove = oldProgramFiles.filter(
+    path => repositoryFiles.has(path) && !(path in next.action) && basename(path) !== PRETTIER_IGNORE,
   );
   return { filesToWrite, filesToRemove, manualWorkflowChanges };
 }

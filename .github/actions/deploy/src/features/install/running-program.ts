@@ -16,8 +16,8 @@ import type { ProgramRelease } from './release.ts';
  * @throws DeployError E_NOT_BUILT
  */
 export function filesOfRunningRelease(): ProgramRelease {
-  const texts = bundledLicences();
-  if (texts !== null) return bundledReleaseFiles(texts);
+  const licences = bundledLicences();
+  if (licences !== null) return bundledReleaseFiles(licences);
   throw new DeployError({
     code: 'E_NOT_BUILT',
     message: 'This program runs from its sources, and only the built one can be copied into a repository.',
@@ -48,15 +48,19 @@ const NAME = 'starrocks-ha';
 export async function detectInstallSource(): Promise<string | null> {
   const program = runningProgramPath();
   if (!withSlashes(program).endsWith(PROGRAM_PATH)) return null;
+
   const top = program.slice(0, -PROGRAM_PATH.length);
-  const copied = json(join(top, UPDATE_SOURCE_FILE_PATH))['source'];
-  if (typeof copied === 'string') return copied;
-  const { name, repository } = json(join(top, 'package.json')) as Package;
+  const recordedSource = readJsonFile(join(top, UPDATE_SOURCE_FILE_PATH))['source'];
+  if (typeof recordedSource === 'string') return recordedSource;
+
+  const { name, repository } = readJsonFile(join(top, 'package.json')) as Package;
   if (name !== NAME) return null;
-  const { packages } = json(join(dirname(top), '.package-lock.json')) as PackageLock;
+
+  const { packages } = readJsonFile(join(dirname(top), '.package-lock.json')) as PackageLock;
   const published = typeof repository === 'string' ? repository : repository?.url;
   if (published !== undefined) return releasesOf(published);
-  const url = packages?.[`node_modules/${NAME}`]?.resolved ?? (await cloned(top));
+
+  const url = packages?.[`node_modules/${NAME}`]?.resolved ?? (await readCloneUrl(top));
   return url === null ? null : updateSourceOfUrl(url);
 }
 
@@ -69,15 +73,16 @@ interface PackageLock {
   readonly packages?: Readonly<Record<string, { readonly resolved?: string }>>;
 }
 
-const json = (file: string): Readonly<Record<string, unknown>> =>
+const readJsonFile = (file: string): Readonly<Record<string, unknown>> =>
   JSON.parse(readBytesIfExists(file)?.toString() ?? '{}');
 
 /**
  * Returns the git URL from which the folder was cloned, if the URL ends in this program's name; otherwise null. A
  * repository that was made from the template has another name, and no releases of this program.
  */
-async function cloned(top: string): Promise<string | null> {
+async function readCloneUrl(top: string): Promise<string | null> {
   if (!existsSync(join(top, '.git'))) return null;
+
   const answer = await nullOnDeployError(runProgram('git', ['-C', top, 'remote', 'get-url', 'origin']));
   const url = answer?.stdout.trim() ?? '';
   return new RegExp(`/${NAME}(\\.git)?/?$`).test(url) ? url : null;
@@ -90,6 +95,7 @@ async function cloned(top: string): Promise<string | null> {
 function releasesOf(url: string): string | null {
   const short = /^(?:github:)?([\w.-]+\/[\w.-]+)$/.exec(url)?.[1];
   if (short !== undefined) return `github.com/${short}`;
+
   const host = gitUrlHost(url);
   const path = /^(?:\w+(?:\+\w+)?:\/\/)?[^/:]+(?::\d+)?[/:]([\w.-]+\/[\w.-]+?)(?:\.git)?(?:[/#].*)?$/.exec(url)?.[1];
   return host === null || path === undefined ? null : `${host}/${path}`;
@@ -101,6 +107,7 @@ function releasesOf(url: string): string | null {
  */
 export function updateSourceOfUrl(url: string): string | null {
   if (gitUrlHost(url) === 'github.com') return releasesOf(url);
+
   const plain = url.replace(/^git\+/, '').replace(/#.*$/, '');
   // Strip the credentials from the URL, because the result is written to a file that gets committed.
   return /\.git$|^(ssh|git|file):\/\//.test(plain) ? plain.replace(/^(https?:\/\/)[^/@]*@/, '$1') : null;

@@ -23,12 +23,13 @@ interface UnsealedProgram {
 
 /** Splits a program file. Returns null if it lacks the line with the code, as all files of 0.8.0 and earlier do. */
 export function unsealProgram(file: Buffer): UnsealedProgram | null {
-  const line = file.indexOf(START_OF_LINE);
-  if (line === -1) return null;
-  const start = line + START_OF_LINE.length + CHECKSUM_LENGTH + 1;
+  const lineStart = file.indexOf(START_OF_LINE);
+  if (lineStart === -1) return null;
+
+  const start = lineStart + START_OF_LINE.length + CHECKSUM_LENGTH + 1;
   const end = file.indexOf('\n', start);
   const code = file.toString('latin1', start, end === -1 ? file.length : end).trimEnd();
-  const checksum = file.toString('latin1', line + START_OF_LINE.length, start - 1);
+  const checksum = file.toString('latin1', lineStart + START_OF_LINE.length, start - 1);
   const isIntact = checksum === checksumOf(file.subarray(start, start + code.length));
-  return { launcher: file.toString('utf8', 0, line), code, checksum, isIntact };
+  return { launcher: file.toString('utf8', 0, lineStart), code, checksum, isIntact };
 }

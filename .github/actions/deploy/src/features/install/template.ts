@@ -31,9 +31,10 @@ export interface TemplateFileMatcher {
  * Matches the files that `migrate` never removes as leftovers of the template, because the cluster needs them. That
  * includes dist/, which `migrate` replaces in a separate step.
  */
-const STAYS = /^(cluster\.yaml|generated\/.*|clusters\/.*|LICENSE|\.gitignore|package(-lock)?\.json|.*\/dist\/.*)$/;
+const NEVER_REMOVED =
+  /^(cluster\.yaml|generated\/.*|clusters\/.*|LICENSE|\.gitignore|package(-lock)?\.json|.*\/dist\/.*)$/;
 
-const FILES: Readonly<Record<string, string>> = released.files;
+const DIGESTS_BY_PATH: Readonly<Record<string, string>> = released.files;
 
 // Hashes a file's text. The result must match the digests that `.ci/released-files.mjs` writes.
 const digestOf = (text: string): string =>
@@ -41,28 +42,29 @@ const digestOf = (text: string): string =>
 
 /** Whether a file is exactly as one of the earlier releases had it. */
 export const isAsReleased = (path: string, text: string): boolean =>
-  (FILES[path] ?? '').split(' ').includes(digestOf(text));
+  (DIGESTS_BY_PATH[path] ?? '').split(' ').includes(digestOf(text));
 
 const chaptersOf = (readme: string): string[] => readme.replaceAll('\r\n', '\n').split(/^(?=## )/m);
 
 /**
  * Returns the functions that distinguish the GitHub template's files from the user's own.
- * @param copied the repository's first commit; null if a person made that commit, and not GitHub from the template
+ * @param initialCommit the repository's first commit; null if a person made that commit, and not GitHub from the template
  */
-export function createTemplateFileMatcher(copied: InitialTemplateCommit | null): TemplateFileMatcher {
-  const chapters = new Set([
+export function createTemplateFileMatcher(initialCommit: InitialTemplateCommit | null): TemplateFileMatcher {
+  const templateChapters = new Set([
     ...released.chapters,
-    ...chaptersOf(copied?.readme ?? '').map(chapter => digestOf(chapter.trim())),
+    ...chaptersOf(initialCommit?.readme ?? '').map(chapter => digestOf(chapter.trim())),
   ]);
   return {
     isUnchanged: (path, text) =>
-      !STAYS.test(path) && (copied?.unchangedPaths.has(path) === true || isAsReleased(path, text)),
-    hasPath: path => !STAYS.test(path) && (path in FILES || copied?.allPaths.has(path) === true),
-    packageJsons: copied === null ? released.manifests : [copied.packageJson, ...released.manifests],
+      !NEVER_REMOVED.test(path) && (initialCommit?.unchangedPaths.has(path) === true || isAsReleased(path, text)),
+    hasPath: path =>
+      !NEVER_REMOVED.test(path) && (path in DIGESTS_BY_PATH || initialCommit?.allPaths.has(path) === true),
+    packageJsons: initialCommit === null ? released.manifests : [initialCommit.packageJson, ...released.manifests],
     ownersReadmeChapters: readme => {
-      const all = chaptersOf(readme);
-      const own = all.filter(chapter => !chapters.has(digestOf(chapter.trim())));
-      return own.length === all.length ? null : own.join('').trim();
+      const chapters = chaptersOf(readme);
+      const ownChapters = chapters.filter(chapter => !templateChapters.has(digestOf(chapter.trim())));
+      return ownChapters.length === chapters.length ? null : ownChapters.join('').trim();
     },
   };
 }

@@ -6,7 +6,8 @@ const PINNED_ACTION = /(?<=uses: )([\w./-]+)@(.+)/g;
 
 const versionOf = (pin: string): string => /\bv(\d+(?:\.\d+)*)$/.exec(pin)?.[1] ?? '0';
 
-const isHigher = (pin: string, other: string): boolean => isNewerProgramVersion(versionOf(pin), versionOf(other));
+const isHigher = (pin: string, reference: string): boolean =>
+  isNewerProgramVersion(versionOf(pin), versionOf(reference));
 
 function withPinsOf(text: string, source: string, replaces: (offered: string, pin: string) => boolean): string {
   const pins = new Map([...source.matchAll(PINNED_ACTION)].map(([, action, pin]) => [action, pin]));
@@ -17,8 +18,8 @@ function withPinsOf(text: string, source: string, replaces: (offered: string, pi
 }
 
 /** Returns a released workflow with those pins of the user's that are higher. */
-export const withRaisedPins = (released: string, own: string): string => withPinsOf(released, own, isHigher);
+export const withRaisedPins = (released: string, copy: string): string => withPinsOf(released, copy, isHigher);
 
 /** Returns the user's workflow with the released pins in place of higher ones. A lowered pin stays, and is an edit. */
-export const withoutRaisedPins = (own: string, released: string): string =>
-  withPinsOf(own, released, (offered, pin) => isHigher(pin, offered));
+export const withoutRaisedPins = (copy: string, released: string): string =>
+  withPinsOf(copy, released, (offered, pin) => isHigher(pin, offered));

@@ -48,6 +48,7 @@ export const secretGapsOf = (cluster: ClusterJson, workflows: TextsByPath): Secr
  */
 export function gitHubSecretsOf(cluster: ClusterJson | null, workflows: TextsByPath): string[] {
   if (cluster === null) return [];
+
   const steps = stepsOfAll(workflows);
   const names = secretVariablesOf(cluster).flatMap(variable => {
     const values = steps.flatMap(step => passedValueOf(variable, cluster, step) ?? []);
@@ -75,6 +76,7 @@ export const withoutAddedSecrets = (text: string, released: string): string =>
 /** Returns a released workflow with the lines that `withoutAddedSecrets` takes from the user's, each in its job. */
 export function withAddedSecrets(path: string, text: string, released: string): string {
   if (withoutAddedSecrets(text, released) === text) return released;
+
   const earlier = actionStepsOf(path, text);
   return withVariables(path, released, ({ job, env }) => {
     const variables = Object.entries(earlier.find(step => step.job === job)?.env ?? {});
@@ -88,23 +90,25 @@ type Variables = SecretGap['missing'];
 const isEmpty = (variables: Variables): boolean => Object.keys(variables).length === 0;
 
 /** Edits the last step first, so that the places of the others stay valid. */
-const withVariables = (path: string, text: string, wantedBy: (step: ActionStep) => Variables): string =>
+const withVariables = (path: string, text: string, variablesFor: (step: ActionStep) => Variables): string =>
   actionStepsOf(path, text)
-    .filter(step => !isEmpty(wantedBy(step)))
-    .reduceRight((edited, step) => withStepVariables(edited, step, wantedBy(step)), text);
+    .filter(step => !isEmpty(variablesFor(step)))
+    .reduceRight((edited, step) => withStepVariables(edited, step, variablesFor(step)), text);
 
 const usualSecretOf = (variable: string, cluster: ClusterJson): string =>
   variable === cluster.password_env ? PASSWORD_SECRET : variable;
 
-function missingVariablesOf(cluster: ClusterJson, step: ActionStep, wantedBy = secretVariablesNeededBy): Variables {
+function missingVariablesOf(cluster: ClusterJson, step: ActionStep, variablesFor = secretVariablesNeededBy): Variables {
   // Without a window, that step never runs.
   if (String(step.inputs['only-waiting']) === 'true' && cluster.restart_window === undefined) return {};
 
-  const [given, dryRun] = [String(step.inputs['mode']), String(step.inputs['dry-run']) === 'true'];
+  const mode = String(step.inputs['mode']);
+  const dryRun = String(step.inputs['dry-run']) === 'true';
+
   // An expression can be any verb.
-  const verbs = VERB_NAMES.filter(verb => verb === given || given.includes('${{'));
+  const verbs = VERB_NAMES.filter(verb => verb === mode || mode.includes('${{'));
   const missing = verbs
-    .flatMap(mode => wantedBy({ mode, dryRun }, cluster))
+    .flatMap(verb => variablesFor({ mode: verb, dryRun }, cluster))
     .filter(variable => step.env !== null && passedValueOf(variable, cluster, step) === null);
   return Object.fromEntries(missing.map(variable => [variable, expressionOf(usualSecretOf(variable, cluster))]));
 }
@@ -112,8 +116,7 @@ function missingVariablesOf(cluster: ClusterJson, step: ActionStep, wantedBy = s
 /** Returns what a step writes for a variable of cluster.yaml; null if it does not mention the variable. */
 function passedValueOf(variable: string, cluster: ClusterJson, { inputs, env }: ActionStep): string | null {
   const input = variable === cluster.password_env ? inputs['starrocks-password'] : undefined;
-  const value = [input, env?.[ownVariableName(variable, cluster.cluster)], env?.[variable]].find(
-    one => one !== undefined,
-  );
+  const candidates = [input, env?.[ownVariableName(variable, cluster.cluster)], env?.[variable]];
+  const value = candidates.find(candidate => candidate !== undefined);
   return value === undefined ? null : String(value);
 }

@@ -30,6 +30,7 @@ export function actionStepsOf(path: string, text: string): ActionStep[] {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
   const lineAt = (offset = 0): number => lineCounter.linePos(offset).line;
+
   const [error] = document.errors;
   if (error !== undefined)
     throw new DeployError({
@@ -37,16 +38,20 @@ export function actionStepsOf(path: string, text: string): ActionStep[] {
       message: `${path} is not valid YAML in line ${lineAt(error.pos[0])}: ${error.message}.`,
       hint: 'GitHub does not run such a workflow. Correct that line, and check its indentation.',
     });
+
   const workflow: WorkflowPart | null = document.toJS();
-  return Object.entries(workflow?.jobs ?? {}).flatMap(([job, ofJob]) =>
-    (Array.isArray(ofJob?.steps) ? ofJob.steps : []).flatMap((step: WorkflowPart | null, at) => {
-      const node = document.getIn(['jobs', job, 'steps', at], true);
+  return Object.entries(workflow?.jobs ?? {}).flatMap(([job, jobPart]) => {
+    const steps: readonly (WorkflowPart | null)[] = Array.isArray(jobPart?.steps) ? jobPart.steps : [];
+    return steps.flatMap((step, index) => {
+      const node = document.getIn(['jobs', job, 'steps', index], true);
       if (step?.uses !== ACTION_IN_WORKFLOWS || !isMap(node)) return [];
-      const layers = [workflow?.env, ofJob?.env, step.env];
-      const env = layers.some(one => typeof one === 'string') ? null : Object.assign({}, ...layers);
+
+      const envLayers = [workflow?.env, jobPart?.env, step.env];
+      const isComputed = envLayers.some(layer => typeof layer === 'string');
+      const env = isComputed ? null : Object.assign({}, ...envLayers);
       return { path, job, line: lineAt(node.range?.[0]), inputs: step.with ?? {}, env, node };
-    }),
-  );
+    });
+  });
 }
 
 /**
@@ -58,6 +63,7 @@ export function withStepVariables(text: string, step: ActionStep, variables: Rea
   const lines = entries.map(([name, value]) => `${name}: ${value}`);
   const env = step.node.get('env', true);
   const inputsKey = step.node.items.map(({ key }) => key).find(key => isScalar(key) && key.value === 'with');
+
   if (isMap(env) && env.range && env.flow === true) {
     const [brace] = env.range;
     const pairs = entries.map(([name, value]) => ` ${name}: ${JSON.stringify(value)},`);
@@ -66,6 +72,7 @@ export function withStepVariables(text: string, step: ActionStep, variables: Rea
   if (isMap(env) && env.range) return withLinesBefore(text, env.range[0], lines);
   if (env === undefined && step.node.flow !== true && isScalar(inputsKey) && inputsKey.range)
     return withLinesBefore(text, inputsKey.range[0], ['env:', ...lines.map(line => `  ${line}`)]);
+
   throw new DeployError({
     code: 'E_INPUT',
     message: `The step in line ${step.line} of ${step.path} has a form that this program does not edit.`,
