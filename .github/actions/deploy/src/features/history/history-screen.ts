@@ -49,33 +49,52 @@ export const historySince = (history: ClusterHistory, sinceMs: number): ClusterH
   events: history.events.filter(({ latestMs }) => latestMs >= sinceMs),
 });
 
-/** Lists runs and other events together, newest first. */
-export function renderHistory({ runs, events, gaps }: ClusterHistory, layout: HistoryLayout, nowMs: number): string {
-  const isRepeat = (run: StoredRecord) =>
-    FREQUENT_MODES.has(run.mode) && runs.some(({ mode, started }) => mode === run.mode && started > run.started);
-  const runEntries = runs
-    .filter(run => layout !== 'screen' || !isRepeat(run))
-    .map(run => ({
-      atMs: Date.parse(run.started),
-      lines: layout === 'details' ? [auditRecordText(run), ''] : runLines(run, nowMs),
-    }));
-  const eventEntries = events.map(event => ({
-    atMs: event.latestMs,
-    lines: [...eventLines(event, nowMs), ...(layout === 'details' ? [''] : [])],
-  }));
-  const entries = [...runEntries, ...eventEntries].sort((a, b) => b.atMs - a.atMs);
+/** A run or another event, in the words that the terminal and the job summary share. */
+interface TimelineEntry {
+  readonly time: string;
+  readonly headline: string;
+  /** null for an event without a run. */
+  readonly run: StoredRecord | null;
+}
 
-  const footer = [...gaps, NEVER_SEEN].flatMap(text => wrapText(text, 0));
+/** Lists runs and other events together, newest first. */
+function timelineOf({ runs, events }: ClusterHistory, nowMs: number): TimelineEntry[] {
+  const runEntries = runs.map(run => {
+    const atMs = Date.parse(run.started);
+    return { atMs, time: timeText(atMs, nowMs), headline: changeOfRun(run), run };
+  });
+  const eventEntries = events.map(({ latestMs, isTimeKnown, text }) => ({
+    atMs: latestMs,
+    time: isTimeKnown ? timeText(latestMs, nowMs) : 'time unknown',
+    headline: `no run: ${text}`,
+    run: null,
+  }));
+
+  return [...runEntries, ...eventEntries].sort((a, b) => b.atMs - a.atMs);
+}
+
+const footnotesOf = ({ gaps }: ClusterHistory): string[] => [...gaps, NEVER_SEEN];
+
+/** Returns the timeline as plain text. */
+export function renderHistory(history: ClusterHistory, layout: HistoryLayout, nowMs: number): string {
+  const timeline = timelineOf(history, nowMs);
+  const isRepeat = ({ run }: TimelineEntry): boolean =>
+    run !== null &&
+    FREQUENT_MODES.has(run.mode) &&
+    history.runs.some(({ mode, started }) => mode === run.mode && started > run.started);
+  const entries = layout === 'screen' ? timeline.filter(entry => !isRepeat(entry)) : timeline;
+
+  const footer = footnotesOf(history).flatMap(text => wrapText(text, 0));
   let freeLines = layout === 'screen' ? SCREEN_LINES - footer.length - 2 : Number.POSITIVE_INFINITY;
-  const shownEntries = entries.filter(({ lines }) => {
+  const shownEntries = entries.map(layout === 'details' ? detailedLines : briefLines).filter(lines => {
     freeLines -= lines.length;
     return freeLines >= 0;
   });
-  const hiddenCount = runs.length + events.length - shownEntries.length;
+  const hiddenCount = timeline.length - shownEntries.length;
 
   return [
     ...(entries.length === 0 ? ['No run and no other event was found in that time.'] : []),
-    ...shownEntries.flatMap(({ lines }) => lines),
+    ...shownEntries.flat(),
     ...(hiddenCount > 0 ? [`… and ${hiddenCount} more. For all of a week: ${spellCommand('history --since 7d')}`] : []),
     ...(layout === 'details' ? [] : ['']),
     ...footer,
@@ -84,27 +103,16 @@ export function renderHistory({ runs, events, gaps }: ClusterHistory, layout: Hi
 }
 
 /**
- * Lists the same as a job summary.
+ * Returns the timeline as a job summary.
  * @param problems of the machines that did not answer
  */
 export function historySummary(
   cluster: string,
-  { runs, events, gaps }: ClusterHistory,
+  history: ClusterHistory,
   problems: readonly Problem[],
   nowMs: number,
 ): string {
-  const entries = [
-    ...runs.map(run => ({
-      atMs: Date.parse(run.started),
-      isTimeKnown: true,
-      text: `${changeOfRun(run)}, ${byLine(run)}`,
-    })),
-    ...events.map(({ latestMs, isTimeKnown, text }) => ({ atMs: latestMs, isTimeKnown, text: `no run: ${text}` })),
-  ].sort((a, b) => b.atMs - a.atMs);
-  const items = entries.map(
-    ({ atMs, isTimeKnown, text }) =>
-      `- **${isTimeKnown ? timeText(atMs, nowMs) : 'time unknown'}** ${escapeMarkdown(text)}`,
-  );
+  const items = timelineOf(history, nowMs).map(listItem);
 
   const name = escapeMarkdown(cluster);
   const heading =
@@ -120,7 +128,7 @@ export function historySummary(
     ]),
     allOrNothingPageSection(0, items.length === 0 ? ['No run and no other event was found.'] : []),
     { cutPriority: 2, nounForLines: 'entries', linesBefore: [], body: items, linesAfter: [] },
-    allOrNothingPageSection(1, ['', [...gaps, NEVER_SEEN].map(escapeMarkdown).join(' ')]),
+    allOrNothingPageSection(1, ['', footnotesOf(history).map(escapeMarkdown).join(' ')]),
   ];
   return markdownPage(sections, JOB_SUMMARY_LIMIT, 'the log of this step has all');
 }
@@ -128,14 +136,22 @@ export function historySummary(
 const byLine = (run: StoredRecord): string =>
   `by ${personOfRun(run)} (${run.mode}: ${outcomeOfRun(run)})${motiveOf(run)}`;
 
-function runLines(run: StoredRecord, nowMs: number): string[] {
-  const time = timeText(Date.parse(run.started), nowMs).padEnd(TIME_WIDTH);
+function briefLines({ time, headline, run }: TimelineEntry): string[] {
+  const headlineLines = wrapWithHangingIndent(time.padEnd(TIME_WIDTH), headline);
+  if (run === null) return headlineLines;
+
   const authorLine = `${' '.repeat(TIME_WIDTH)}${byLine(run)}`;
   return [
-    ...firstLines(HEADLINE_LINES, wrapWithHangingIndent(time, changeOfRun(run))),
+    ...firstLines(HEADLINE_LINES, headlineLines),
     truncateToWidth(escapeControlCharacters(authorLine), PAGE_WIDTH),
   ];
 }
+
+const detailedLines = (entry: TimelineEntry): string[] =>
+  entry.run === null ? [...briefLines(entry), ''] : [auditRecordText(entry.run), ''];
+
+const listItem = ({ time, headline, run }: TimelineEntry): string =>
+  `- **${time}** ${escapeMarkdown(run === null ? headline : `${headline}, ${byLine(run)}`)}`;
 
 /** A commit explains only a deploy, and only if it has all that was deployed. */
 function motiveOf({ why, mode, commit, subject, uncommitted }: StoredRecord): string {
@@ -144,12 +160,6 @@ function motiveOf({ why, mode, commit, subject, uncommitted }: StoredRecord): st
   if (uncommitted === true) return ': uncommitted changes';
   return `: ${subject ?? `commit ${commit.slice(0, 12)}`}`;
 }
-
-const eventLines = ({ text, latestMs, isTimeKnown }: UnrecordedEvent, nowMs: number): string[] =>
-  wrapWithHangingIndent(
-    (isTimeKnown ? timeText(latestMs, nowMs) : 'time unknown').padEnd(TIME_WIDTH),
-    `no run: ${text}`,
-  );
 
 /** `Dec 31 18:58`, or the date with its year for an old entry, as `ls -l` does. */
 function timeText(atMs: number, nowMs: number): string {
