@@ -128,6 +128,8 @@ function isTrue(claim: Claim, truth: Truth): boolean {
       return allRun() && !isHalfDone(run) && nodes.every(node => hasDeclaredDefinition(site, node));
     case 'all-run':
       return allRun();
+    case 'keeps-release':
+      return nodes.some(node => node.key === claim.key && !hasDeclaredDefinition(site, node));
     case 'no-leader':
       return !isLed(site);
     case 'no-quorum':

@@ -40,6 +40,7 @@ type Meaning =
     }
   | { readonly kind: 'begun-by'; readonly actor: string }
   | { readonly kind: 'without-run'; readonly event: 'stopped' | 'restarted'; readonly key: string }
+  | { readonly kind: 'keeps-release'; readonly key: string }
   | { readonly kind: 'unreadable' };
 
 /** `run` also claims that the others do not. `answer` and `down` say nothing of the others. */
@@ -196,6 +197,10 @@ const OPENING: readonly Rule[] = [
   ),
   rule(`(?:${CLUSTER}: )?[Nn]o FE leads`, just({ kind: 'no-leader' })),
   rule(`${CLUSTER} was not checked: another run is changing it`, just({ kind: 'not-checked' })),
+  rule(
+    `(?<service>starrocks-[\\w-]+) on (?<host>${HOST}) keeps release [\\d.]+, because the change to .*`,
+    ({ host, service }) => [{ kind: 'keeps-release', key: `${host}/${service}` }],
+  ),
   // The rest says what a command has done or would do, or only points at the lines below.
   rule(`${CLUSTER}: it is not known whether an FE leads`),
   rule(
