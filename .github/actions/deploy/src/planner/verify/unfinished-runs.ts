@@ -154,8 +154,10 @@ const placeOfScope = ({ hosts, service }: RunScope): RemedyPlace => ({
 /** For a rolling restart or a reboot. The hint ends without punctuation. */
 function adviceToRepeat({ mode, scope }: OpenRun): Advice {
   const sameCommand = scope.has_command === true ? ' with the same `--before`' : '';
-  const purpose = mode === 'reboot' ? 'finish it' : 'do it again';
-  return way`Run ${command(mode, placeOfScope(scope))}${sameCommand} to ${purpose}`;
+  const place = placeOfScope(scope);
+  return mode === 'reboot'
+    ? way`Run ${command('reboot', place)}${sameCommand} to finish it`
+    : way`Run ${command('restart', place)} to do it again`;
 }
 
 /** The advice repeats the run's own selection, so that it changes nothing else. */
