@@ -26,9 +26,10 @@ export function runCompilerCommand(command: () => number): number {
     return command();
   } catch (error) {
     const { code, path, message } = error as NodeJS.ErrnoException;
-    if (!(error instanceof CompilerUserError) && code === undefined) throw error;
-    const text =
-      error instanceof CompilerUserError ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
+    const isUserError = error instanceof CompilerUserError;
+    if (!isUserError && code === undefined) throw error;
+
+    const text = isUserError ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
     // Further lines may be a draft of cluster.yaml, which must stay as it is.
     if (text.includes('\n')) process.stderr.write(`error: ${text}\n`);
     else writeMessage(process.stderr, `error: ${text}\n`);

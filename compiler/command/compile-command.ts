@@ -41,37 +41,38 @@ export interface CompileOptions {
 function runCompile(options: CompileOptions): number {
   const out = resolveOutFolder(options);
   if (options.check !== true) recoverCompiledFolder(out);
+
   const text = readClusterFile(options.cluster);
   const previousFile = join(options.out, 'cluster.json');
   const previous = readTextIfExists(previousFile);
   const context = readCompileContext(options);
   const compiled = compile({ ...context, file: options.cluster, text, previousFile });
+
   if (options.json === true) process.stdout.write(renderAsJson(compiled.diagnostics));
-  else
-    printDiagnostics(
-      compiled.diagnostics,
-      new Map([
-        [options.cluster, decodeText(text)],
-        [previousFile, previous ?? ''],
-      ]),
-    );
-  const forms = options.json === true ? null : summarizeSpellingFixes(compiled.spellingFixes, decodeText(text));
-  if (forms !== null) printToStdout(forms);
+  else {
+    const textsByFile = new Map([
+      [options.cluster, decodeText(text)],
+      [previousFile, previous ?? ''],
+    ]);
+    printDiagnostics(compiled.diagnostics, textsByFile);
+    const spellingSummary = summarizeSpellingFixes(compiled.spellingFixes, decodeText(text));
+    if (spellingSummary !== null) printToStdout(spellingSummary);
+  }
   warnOfMisnamedClusterFiles(repositoryRootOf(options.cluster));
   if (compiled.files === null) return 1;
-  const found = readCompiledFolder(out, compiled.files);
-  const changes = compareWithCompiled(compiled.files, found, context.writtenFiles);
-  if (options.check === true) {
-    if (changes.length === 0) return 0;
-    const stale = renderStaleFiles(changes, compiled.files, found, {
-      outFolder: options.out,
-      clusterYamlPath: options.cluster,
-    });
-    (options.json === true ? process.stderr : process.stdout).write(stale);
-    return 2;
+
+  const onDisk = readCompiledFolder(out, compiled.files);
+  const changes = compareWithCompiled(compiled.files, onDisk, context.writtenFiles);
+  if (options.check !== true) {
+    writeOutput(out, options, compiled, changes);
+    return 0;
   }
-  write(out, options, compiled, changes);
-  return 0;
+  if (changes.length === 0) return 0;
+
+  const paths = { outFolder: options.out, clusterYamlPath: options.cluster };
+  const stream = options.json === true ? process.stderr : process.stdout;
+  stream.write(renderStaleFiles(changes, compiled.files, onDisk, paths));
+  return 2;
 }
 
 function warnOfMisnamedClusterFiles(top: string): void {
@@ -95,31 +96,43 @@ export function readCompileContext({
   };
 }
 
-function write(
+/** Replaces the output folder if any of the compiler's files differs, and reports the result. */
+function writeOutput(
   out: string,
   options: CompileOptions,
   { files, clusterJson }: CompileResult,
   changes: readonly FileDifference[],
 ): void {
-  const of = (kind: FileDifference['kind']): string[] =>
-    changes.filter(one => one.kind === kind).map(({ path }) => path);
-  const inTheWay = of('in the way');
-  if (inTheWay.length > 0) {
-    throw new CompilerUserError(
-      `${formatPathList(options.out, inTheWay)} ${inTheWay.length === 1 ? 'is' : 'are'} in the way: the compiler writes there, but did not write ${inTheWay.length === 1 ? 'this file' : 'these files'}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`${localCommand('git', 'checkout', 'HEAD', '--', localPath(options.out))}\` restores it.)`,
-    );
-  }
-  const foreign = of('foreign');
-  const own = changes.filter(({ kind }) => kind !== 'foreign');
-  if (own.length > 0) replaceCompiledFolder(out, files ?? new Map(), foreign);
+  const pathsOfKind = (kind: FileDifference['kind']): string[] =>
+    changes.filter(change => change.kind === kind).map(({ path }) => path);
+
+  const inTheWay = pathsOfKind('in the way');
+  if (inTheWay.length > 0) throw filesInTheWayError(options.out, inTheWay);
+
+  const foreign = pathsOfKind('foreign');
+  const ownChanges = changes.filter(({ kind }) => kind !== 'foreign');
+  const isStale = ownChanges.length > 0;
+  if (isStale) replaceCompiledFolder(out, files ?? new Map(), foreign);
   if (options.json === true) return;
-  if (own.length > 0 && options.brief !== true) process.stdout.write(renderWrittenFiles(own, options.out));
+
+  if (isStale && options.brief !== true) process.stdout.write(renderWrittenFiles(ownChanges, options.out));
   if (foreign.length > 0)
     process.stderr.write(
       `warning: the compiler did not write ${formatPathList(options.out, foreign)}. They stay for now: move them out of ${options.out}.\n`,
     );
+
   const machines = `${plural(clusterJson?.hosts.length ?? 0, 'machine')} of ${clusterJson?.cluster}`;
-  printToStdout(own.length > 0 ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);
+  printToStdout(isStale ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);
+}
+
+function filesInTheWayError(out: string, paths: readonly string[]): CompilerUserError {
+  const verb = paths.length === 1 ? 'is' : 'are';
+  const theseFiles = paths.length === 1 ? 'this file' : 'these files';
+  const restore = localCommand('git', 'checkout', 'HEAD', '--', localPath(out));
+
+  return new CompilerUserError(
+    `${formatPathList(out, paths)} ${verb} in the way: the compiler writes there, but did not write ${theseFiles}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`${restore}\` restores it.)`,
+  );
 }
 
 /**
@@ -128,10 +141,11 @@ function write(
  */
 export function printDiagnostics(diagnostics: readonly Diagnostic[], texts: ReadonlyMap<string, string>): void {
   if (process.env['GITHUB_ACTIONS'] === 'true') process.stdout.write(renderAsAnnotations(diagnostics));
+
   const colour = process.stderr.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
   for (const [file, text] of texts) {
-    const own = diagnostics.filter(diagnostic => diagnostic.file === file);
-    writeMessage(process.stderr, renderForTerminal(own, text, colour));
+    const fileDiagnostics = diagnostics.filter(diagnostic => diagnostic.file === file);
+    writeMessage(process.stderr, renderForTerminal(fileDiagnostics, text, colour));
   }
 }
 
@@ -140,11 +154,12 @@ export function printDiagnostics(diagnostics: readonly Diagnostic[], texts: Read
  * the file. It waits 50 ms before it compiles, because some editors save in several steps.
  */
 function watchCluster(options: CompileOptions): void {
-  let soon: NodeJS.Timeout | undefined;
+  let timer: NodeJS.Timeout | undefined;
   watch(dirname(resolve(options.cluster)), (_event, name) => {
     if (name !== basename(options.cluster)) return;
-    clearTimeout(soon);
-    soon = setTimeout(() => {
+
+    clearTimeout(timer);
+    timer = setTimeout(() => {
       process.exitCode = runCompilerCommand(() => runCompile(options));
     }, 50);
   });

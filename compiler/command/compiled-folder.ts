@@ -25,12 +25,14 @@ import { CompilerUserError } from './command-io.ts';
  */
 export function resolveOutFolder({ out, cluster }: { readonly out: string; readonly cluster: string }): string {
   const folder = existsSync(out) ? realpathSync(out) : resolve(out);
+
   // The compiler replaces the whole folder, so the folder must not hold the repository.
   for (const kept of [process.cwd(), dirname(resolve(cluster))]) {
     const inside = relative(folder, kept);
     if (inside === '' || !inside.startsWith('..'))
       throw new CompilerUserError(`${out} holds more than compiled files. Name a folder of its own with --out FOLDER.`);
   }
+
   return folder;
 }
 
@@ -48,13 +50,10 @@ export function readTextIfExists(file: string): string | null {
   }
 }
 
-export const formatPathList = (out: string, paths: readonly string[]): string =>
-  replaceControlCharacters(
-    abbreviateList(
-      paths.map(path => join(out, path)),
-      5,
-    ),
-  );
+export function formatPathList(out: string, paths: readonly string[]): string {
+  const fullPaths = paths.map(path => join(out, path));
+  return replaceControlCharacters(abbreviateList(fullPaths, 5));
+}
 
 /**
  * Lists all files below `folder` recursively, by relative path. It reads the content only of paths that are in
@@ -64,26 +63,29 @@ export function readCompiledFolder(
   folder: string,
   compiled: ReadonlyMap<string, EmittedFile>,
 ): Map<string, GeneratedFileOnDisk> {
-  const found = new Map<string, GeneratedFileOnDisk>();
+  const files = new Map<string, GeneratedFileOnDisk>();
+
   const visit = (prefix: string): void => {
     for (const entry of readdirSync(join(folder, prefix), { withFileTypes: true })) {
       const path = `${prefix}${entry.name}`;
       if (entry.isDirectory()) visit(`${path}/`);
-      else if (!entry.isFile() || !compiled.has(path)) found.set(path, { text: null, mode: '0644' });
+      else if (!entry.isFile() || !compiled.has(path)) files.set(path, { text: null, mode: '0644' });
       else {
-        const runs = (statSync(join(folder, path)).mode & 0o100) !== 0;
-        found.set(path, { text: readFileSync(join(folder, path), 'utf8'), mode: runs ? '0755' : '0644' });
+        const isExecutable = (statSync(join(folder, path)).mode & 0o100) !== 0;
+        files.set(path, { text: readFileSync(join(folder, path), 'utf8'), mode: isExecutable ? '0755' : '0644' });
       }
     }
   };
+
   if (existsSync(folder)) visit('');
-  return found;
+  return files;
 }
 
 /** Returns the lines of all conf and Compose files in a compiled folder; '' if there is none. */
 export function readCompiledConf(folder: string): string {
   const hosts = join(folder, 'hosts');
   if (!existsSync(hosts)) return '';
+
   const files = readdirSync(hosts, { recursive: true, encoding: 'utf8' }).filter(path => {
     const inHost = path.split(sep).slice(1).join('/');
     return inHost === 'docker-compose.yml' || isConfFile(inHost);
@@ -96,8 +98,8 @@ export function readCompiledConf(folder: string): string {
  * deleted. They are siblings of `out`, so that they are on the same disk and can be swapped by renaming.
  */
 function swapFolders(out: string): { newOutputPath: string; oldOutputPath: string; trashPath: string } {
-  const named = (suffix: string): string => join(dirname(out), `.${basename(out)}.${suffix}`);
-  return { newOutputPath: named('next'), oldOutputPath: named('previous'), trashPath: named('rubbish') };
+  const sibling = (suffix: string): string => join(dirname(out), `.${basename(out)}.${suffix}`);
+  return { newOutputPath: sibling('next'), oldOutputPath: sibling('previous'), trashPath: sibling('rubbish') };
 }
 
 const remove = (path: string): void => rmSync(path, { recursive: true, force: true });
@@ -116,8 +118,10 @@ export function replaceCompiledFolder(
       writeFileSync(join(newOutputPath, path), text, { mode: Number.parseInt(mode, 8) });
     for (const path of foreign)
       cpSync(join(out, path), join(newOutputPath, path), { preserveTimestamps: true, verbatimSymlinks: true });
+
     if (existsSync(out)) renameSync(out, oldOutputPath);
     renameSync(newOutputPath, out);
+
     // Rename the old tree before deleting it: under its present name, a later run could restore it half deleted.
     if (existsSync(oldOutputPath)) renameSync(oldOutputPath, trashPath);
     remove(trashPath);
@@ -138,6 +142,7 @@ export function recoverCompiledFolder(out: string): void {
     if (!existsSync(out)) renameSync(oldOutputPath, out);
     else discardOldTree(out, oldOutputPath, trashPath);
   }
+
   remove(trashPath);
   remove(newOutputPath);
 }
@@ -146,14 +151,15 @@ export function recoverCompiledFolder(out: string): void {
  * Discards the backup of the old output (`oldOutputPath`) when `out` exists too, as after a kill during the swap or a manual
  * restore of `out`. Throws if the backup holds the only copy of a file that the compiler did not write.
  */
-function discardOldTree(out: string, previous: string, rubbish: string): void {
-  const written = filesOfLastCompile(readTextIfExists(join(previous, 'cluster.json')));
-  const lost = [...readCompiledFolder(previous, new Map()).keys()].filter(
+function discardOldTree(out: string, oldOutputPath: string, trashPath: string): void {
+  const written = filesOfLastCompile(readTextIfExists(join(oldOutputPath, 'cluster.json')));
+  const lost = [...readCompiledFolder(oldOutputPath, new Map()).keys()].filter(
     path => !written.has(path) && !isFileBrowserFile(path) && !existsSync(join(out, path)),
   );
   if (lost.length > 0)
     throw new CompilerUserError(
-      `A compile that was killed left ${formatPathList(previous, lost)}, which the compiler did not write. Move such files away, remove ${previous}, and compile again.`,
+      `A compile that was killed left ${formatPathList(oldOutputPath, lost)}, which the compiler did not write. Move such files away, remove ${oldOutputPath}, and compile again.`,
     );
-  renameSync(previous, rubbish);
+
+  renameSync(oldOutputPath, trashPath);
 }

@@ -31,25 +31,33 @@ const portsIn = (text: string | null): Ports | undefined => readPreviousClusterJ
 export function readEarlierCompiles(out: string): EarlierCompiles {
   const onDisk = (name: string): string | null => readTextIfExists(join(out, name));
   const text = onDisk(CLUSTER_JSON);
-  const last = portsIn(text);
+  const lastPorts = portsIn(text);
+
   const isMerging = git(out, 'rev-parse', '--verify', '--quiet', 'MERGE_HEAD') !== null;
   const hasConflicts = Boolean(git(out, 'ls-files', '--unmerged'));
-  const isBroken = text !== null && last === undefined;
-  const parents = isMerging || hasConflicts ? SIDES_OF_MERGE : isBroken ? commitsBeforeDamage(out) : [];
+  const isBroken = text !== null && lastPorts === undefined;
+  let parents: readonly string[] = [];
+  if (isMerging || hasConflicts) parents = SIDES_OF_MERGE;
+  else if (isBroken) parents = commitsBeforeDamage(out);
+
   const inParents = (name: string): string[] => parents.flatMap(parent => fileAt(out, parent, name) ?? []);
-  const texts = [...new Set(inParents(CLUSTER_JSON))];
-  const [first, ...others] = [...texts.map(portsIn), last].flatMap(ports => ports ?? []);
-  const plain = { previous: text, digestsFileText: onDisk(DIGESTS_FILE), writtenFiles: filesOfLastCompile(text) };
-  if (first === undefined) return plain;
+  const parentTexts = [...new Set(inParents(CLUSTER_JSON))];
+  const [firstPorts, ...furtherPorts] = [...parentTexts.map(portsIn), lastPorts].flatMap(ports => ports ?? []);
+  const fromDisk = { previous: text, digestsFileText: onDisk(DIGESTS_FILE), writtenFiles: filesOfLastCompile(text) };
+  if (firstPorts === undefined) return fromDisk;
+
   const main = commitSharedWithMain(out, isMerging ? ['HEAD', 'MERGE_HEAD'] : ['HEAD']);
-  const ports = withPortsOfMain(others.reduce(withNodesOf, first), portsIn(fileAt(out, main, CLUSTER_JSON)));
-  if (parents.length === 0) return { ...plain, previous: JSON.stringify(ports) };
+  const mergedPorts = furtherPorts.reduce(withNodesOf, firstPorts);
+  const ports = withPortsOfMain(mergedPorts, portsIn(fileAt(out, main, CLUSTER_JSON)));
+  if (parents.length === 0) return { ...fromDisk, previous: JSON.stringify(ports) };
+
   // The first line that fits a node counts, and the machines run main.
-  const digests = [fileAt(out, main, DIGESTS_FILE), ...inParents(DIGESTS_FILE), plain.digestsFileText];
+  const digestsFiles = [fileAt(out, main, DIGESTS_FILE), ...inParents(DIGESTS_FILE), fromDisk.digestsFileText];
+  const digestLines = new Set(digestsFiles.flatMap(file => file?.split('\n') ?? []));
   return {
     previous: JSON.stringify(ports),
-    digestsFileText: [...new Set(digests.flatMap(one => one?.split('\n') ?? []))].join('\n'),
-    writtenFiles: filesOfMergedCompiles([...texts, text]),
+    digestsFileText: [...digestLines].join('\n'),
+    writtenFiles: filesOfMergedCompiles([...parentTexts, text]),
   };
 }
 
@@ -77,12 +85,12 @@ function commitsBeforeDamage(out: string): string[] {
   return git(out, 'log', '-1', '--format=%P', '--', CLUSTER_JSON)?.match(/\w+/g) ?? [];
 }
 
-/** Adds the machines and BEs that only `other` has. */
-function withNodesOf(own: Ports, other: Ports): Ports {
-  const theirs = new Map(other.hosts.map(({ address, be }) => [address, be]));
-  const hosts = uniqueBy([...own.hosts, ...other.hosts], ({ address }) => address).map(host => ({
+/** Adds the machines and BEs that only `incoming` has. */
+function withNodesOf(own: Ports, incoming: Ports): Ports {
+  const incomingBackends = new Map(incoming.hosts.map(({ address, be }) => [address, be]));
+  const hosts = uniqueBy([...own.hosts, ...incoming.hosts], ({ address }) => address).map(host => ({
     ...host,
-    be: uniqueBy([...host.be, ...(theirs.get(host.address) ?? [])], ({ index }) => String(index)),
+    be: uniqueBy([...host.be, ...(incomingBackends.get(host.address) ?? [])], ({ index }) => String(index)),
   }));
   return { ...own, hosts };
 }
@@ -90,12 +98,14 @@ function withNodesOf(own: Ports, other: Ports): Ports {
 /** The ports on main win: a compile must not keep one that somebody only tried, and that was never deployed. */
 function withPortsOfMain(last: Ports, main: Ports | undefined): Ports {
   if (main === undefined) return last;
+
   const hosts = last.hosts.map(host => {
-    const known = main.hosts.find(({ address }) => address === host.address)?.be ?? [];
-    return {
-      ...host,
-      be: host.be.map(be => ({ ...be, ports: known.find(({ index }) => index === be.index)?.ports ?? be.ports })),
-    };
+    const backendsOnMain = main.hosts.find(({ address }) => address === host.address)?.be ?? [];
+    const be = host.be.map(backend => {
+      const onMain = backendsOnMain.find(({ index }) => index === backend.index);
+      return { ...backend, ports: onMain?.ports ?? backend.ports };
+    });
+    return { ...host, be };
   });
   return { ...last, fe_ports: main.fe_ports, hosts };
 }
@@ -109,8 +119,9 @@ function filesOfMergedCompiles(clusterJsons: readonly (string | null)[]): Map<st
   const ofHosts = written.flatMap(path => splitHostFilePath(path) ?? []);
   const folders = [...new Set(ofHosts.map(({ address }) => generatedHostFolderPath(address)))];
   const paths = [...new Set(ofHosts.map(({ path }) => path))];
-  const all = [...written, ...folders.flatMap(folder => paths.map(path => `${folder}/${path}`))];
-  return new Map(all.map(path => [path, null]));
+
+  const inEveryFolder = folders.flatMap(folder => paths.map(path => `${folder}/${path}`));
+  return new Map([...written, ...inEveryFolder].map(path => [path, null]));
 }
 
 /**
@@ -118,10 +129,11 @@ function filesOfMergedCompiles(clusterJsons: readonly (string | null)[]): Map<st
  * in it as never deployed, and may change them. Returns false if git is missing or refuses to answer.
  */
 export function hasNoGitHistory(out: string): boolean {
-  const parents = resolve(out)
-    .split(sep)
-    .map((_, at, all) => all.slice(0, at + 1).join(sep));
-  if (!parents.some(parent => existsSync(join(`${parent}${sep}`, '.git')))) return true;
+  const segments = resolve(out).split(sep);
+  const ancestors = segments.map((_, index) => segments.slice(0, index + 1).join(sep));
+  const isInRepository = ancestors.some(ancestor => existsSync(join(`${ancestor}${sep}`, '.git')));
+  if (!isInRepository) return true;
+
   return git(out, 'rev-parse', '--git-dir') !== null && git(out, 'rev-parse', '--verify', '--quiet', 'HEAD') === null;
 }
 

@@ -32,7 +32,7 @@ export const isClusterFile = (path: string): boolean => /^(clusters\/[^/]+\/)?cl
 /** Finds all clusters of the repository in the folder `top`: the one at the top first, the others by name. */
 export function findClusters(top: string): ClusterLocation[] {
   return [null, ...clusterFolders(top)]
-    .filter(folder => existsSync(fileOf(top, folder)))
+    .filter(folder => existsSync(clusterFilePath(top, folder)))
     .map(folder => clusterLocation(top, folder));
 }
 
@@ -42,10 +42,12 @@ export function findClusters(top: string): ClusterLocation[] {
  */
 export function misnamedClusterFiles(top: string): string[] {
   return clusterFolders(top)
-    .filter(folder => !existsSync(fileOf(top, folder)))
+    .filter(folder => !existsSync(clusterFilePath(top, folder)))
     .map(folder => join(top, CLUSTERS_FOLDER, folder))
     .flatMap(folder =>
-      namesIn(folder).flatMap(name => (/^cluster\b|\.ya?ml$/i.test(name) ? relative('.', join(folder, name)) : [])),
+      namesIn(folder)
+        .filter(name => /^cluster\b|\.ya?ml$/i.test(name))
+        .map(name => relative('.', join(folder, name))),
     );
 }
 
@@ -56,7 +58,7 @@ const namesIn = (folder: string): string[] =>
 
 /** Returns the name and the paths of a cluster in the repository. The cluster need not exist yet. */
 export function clusterLocation(top: string, folder: string | null): ClusterLocation {
-  const file = fileOf(top, folder);
+  const file = clusterFilePath(top, folder);
   const declaredName = readDeclaredName(file);
   return {
     folderName: folder,
@@ -73,9 +75,11 @@ export const readDeclaredName = (file: string): string | null =>
     ? declaredClusterName(decodeText(readFileSync(file)))
     : null;
 
-function fileOf(top: string, folder: string | null): string {
-  const own = folder === null ? top : join(top, CLUSTERS_FOLDER, folder);
-  return join(own, !existsSync(join(own, FILE)) && existsSync(join(own, ALTERNATIVE_FILE)) ? ALTERNATIVE_FILE : FILE);
+function clusterFilePath(top: string, folder: string | null): string {
+  const clusterFolder = folder === null ? top : join(top, CLUSTERS_FOLDER, folder);
+  const hasOnlyAlternative =
+    !existsSync(join(clusterFolder, FILE)) && existsSync(join(clusterFolder, ALTERNATIVE_FILE));
+  return join(clusterFolder, hasOnlyAlternative ? ALTERNATIVE_FILE : FILE);
 }
 
 /** Returns the repository's top folder and the cluster's folder if `path` is inside `clusters/`, else null. */
@@ -83,11 +87,12 @@ export function enclosingClusterFolder(
   path: string,
 ): { readonly repositoryRoot: string; readonly folderName: string } | null {
   // Walk up only as far as the repository's root, because the repository itself may be inside a folder `clusters`.
-  for (let at = resolve(path); !isTop(at) && dirname(at) !== at; at = dirname(at)) {
-    const above = dirname(at);
-    if (basename(above) === CLUSTERS_FOLDER && isTop(dirname(above)))
-      return { repositoryRoot: dirname(above), folderName: basename(at) };
+  for (let folder = resolve(path); !isRoot(folder) && dirname(folder) !== folder; folder = dirname(folder)) {
+    const parent = dirname(folder);
+    if (basename(parent) === CLUSTERS_FOLDER && isRoot(dirname(parent)))
+      return { repositoryRoot: dirname(parent), folderName: basename(folder) };
   }
+
   return null;
 }
 
@@ -99,11 +104,14 @@ export function repositoryRootOf(clusterFile: string): string {
 
 /** Returns the nearest folder with `.git` or `.github`, from the current one upwards. It may be a sub-folder in git. */
 export function currentRepositoryRoot(): string {
-  for (let at = resolve('.'); dirname(at) !== at; at = dirname(at)) if (isTop(at)) return at;
+  for (let folder = resolve('.'); dirname(folder) !== folder; folder = dirname(folder)) {
+    if (isRoot(folder)) return folder;
+  }
+
   return resolve('.');
 }
 
-const isTop = (folder: string): boolean => ['.git', '.github'].some(name => existsSync(join(folder, name)));
+const isRoot = (folder: string): boolean => ['.git', '.github'].some(name => existsSync(join(folder, name)));
 
 /** Finds the cluster's name, even in a cluster.yaml or cluster.json that is otherwise broken. */
 export const declaredClusterName = (text: string): string | null =>
@@ -113,6 +121,7 @@ export const declaredClusterName = (text: string): string | null =>
 export function otherClusters(clusterFile: string): OtherCluster[] {
   // Skip the comparison for a file that is not named like a cluster file: it may be a draft of any of the clusters.
   if (!isClusterFile(basename(clusterFile))) return [];
+
   return findClusters(repositoryRootOf(clusterFile))
     .filter(({ clusterYamlPath }) => resolve(clusterYamlPath) !== resolve(clusterFile))
     .flatMap(({ clusterYamlPath, generatedFolder }) => {

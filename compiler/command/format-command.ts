@@ -27,20 +27,23 @@ interface FormatOptions {
  */
 function runFormat({ cluster, check }: FormatOptions): number {
   const bytes = readClusterFile(cluster);
-  const last = readCompileContext({ cluster, out: join(dirname(cluster), 'generated') });
+  const context = readCompileContext({ cluster, out: join(dirname(cluster), 'generated') });
   const formatted = formatClusterYaml({
-    ...last,
+    ...context,
     file: cluster,
     text: bytes,
-    previous: readPreviousClusterJson(last.previous).json,
+    previous: readPreviousClusterJson(context.previous).json,
   });
   if (formatted.outcome !== 'proven') throw refusal(cluster, formatted);
+
   if (Buffer.from(formatted.text).equals(bytes)) {
     printToStdout(`${cluster} has its clean form`);
     return 0;
   }
-  for (const line of shown(formatted.passes)) printToStdout(line);
+
+  for (const line of describeEdits(formatted.passes)) printToStdout(line);
   if (check === true) return 2;
+
   writeFileAtomically(realpathSync(cluster), formatted.text, statSync(cluster).mode);
   printToStdout(`${cluster} written`);
   return 0;
@@ -52,6 +55,7 @@ function refusal(file: string, formatted: Exclude<FormatResult, { outcome: 'prov
     return new CompilerUserError(
       `${file} stays as it is: in its clean form, it would mean something else. It compiles as it is.`,
     );
+
   printDiagnostics(formatted.errors, new Map([[file, formatted.text]]));
   return new CompilerUserError(
     formatted.outcome === 'fails'
@@ -60,18 +64,20 @@ function refusal(file: string, formatted: Exclude<FormatResult, { outcome: 'prov
   );
 }
 
-const mostLines = 16;
+const MAX_LINES = 16;
 
-function shown(steps: readonly FormatPass[]): string[] {
-  const all = steps.flatMap(({ text, edits }) => edits.map(edit => ({ ...edit, before: text })));
-  if (all.length === 0) return ['saved as UTF-8'];
-  const lines = all
-    .slice(0, all.length > mostLines ? mostLines - 1 : mostLines)
-    .map(
-      ({ from, to, text, before }) =>
-        `line ${lineNumberAt(before, from)}: ${valueBeforeAndAfterFormatting(before, { at: { start: from, end: to }, canonicalYaml: text }, 64).join(' → ')}`,
-    );
-  return all.length > lines.length ? [...lines, `… and ${all.length - lines.length} more`] : lines;
+function describeEdits(passes: readonly FormatPass[]): string[] {
+  const edits = passes.flatMap(pass => pass.edits.map(edit => ({ ...edit, before: pass.text })));
+  if (edits.length === 0) return ['saved as UTF-8'];
+
+  const shownEdits = edits.length > MAX_LINES ? edits.slice(0, MAX_LINES - 1) : edits;
+  const lines = shownEdits.map(({ from, to, text, before }) => {
+    const values = valueBeforeAndAfterFormatting(before, { at: { start: from, end: to }, canonicalYaml: text }, 64);
+    return `line ${lineNumberAt(before, from)}: ${values.join(' → ')}`;
+  });
+
+  const hiddenCount = edits.length - lines.length;
+  return hiddenCount > 0 ? [...lines, `… and ${hiddenCount} more`] : lines;
 }
 
 export const formatClusterFile = (options: FormatOptions): number => runCompilerCommand(() => runFormat(options));

@@ -34,14 +34,17 @@ export interface ImportOptions extends ImportOutputOptions {
 function runImport(files: readonly string[], options: ImportOptions, overrides: ImportOverrides): number {
   if (files.length === 0)
     throw new CompilerUserError('Name the app.env of each host, or a running cluster with --from ADDRESS.');
+
   const [first = ''] = files;
-  if (files.length === 1 && isTopologyFile(first)) return importYaml(first, options, overrides);
+  if (files.length === 1 && isTopologyFile(first)) return importTopologyFile(first, options, overrides);
+
   const hosts = files.map(findAppEnv).map(readHostEnv);
   const imported = importEnvFiles(hosts, options.version ?? null, overrides);
-  const others = hosts.flatMap(({ appEnv, serviceEnvs }) => unusedBeside(appEnv.file, serviceEnvs));
-  if (imported.clusterYaml === null) throw refusalOf(imported, [...imported.problems, ...others]);
+  const unreadFileNotes = hosts.flatMap(describeUnreadFiles);
+  if (imported.clusterYaml === null) throw refusalOf(imported, [...imported.problems, ...unreadFileNotes]);
+
   refuseToOverwriteClusterFile(options);
-  writeImportedFile({ ...imported, notes: [...imported.notes, ...others] }, options);
+  writeImportedFile({ ...imported, notes: [...imported.notes, ...unreadFileNotes] }, options);
   return 0;
 }
 
@@ -49,25 +52,26 @@ function runImport(files: readonly string[], options: ImportOptions, overrides: 
  * Whether a file is an Ansible inventory or a StarGo topology rather than an env file. If the name does not tell, the
  * content decides, because an inventory may have any name, such as `production`.
  */
-const isTopologyFile = (file: string): boolean =>
-  /\.(ya?ml|ini|json)$|(^|[/\\])(hosts|inventory)$/i.test(file) ||
-  (!/\.env\b/i.test(basename(file)) &&
-    existsSync(file) &&
-    statSync(file).isFile() &&
-    isInventoryOrTopologyText(textOf(file)));
+function isTopologyFile(file: string): boolean {
+  if (/\.(ya?ml|ini|json)$|(^|[/\\])(hosts|inventory)$/i.test(file)) return true;
+  if (/\.env\b/i.test(basename(file))) return false;
 
-const textOf = (file: string): string => decodeText(readFileOrThrowWithHint(file, 'Name a topology or an inventory.'));
+  return existsSync(file) && statSync(file).isFile() && isInventoryOrTopologyText(readTopologyText(file));
+}
 
-function importYaml(file: string, { version, ...target }: ImportOptions, overrides: ImportOverrides): number {
-  const found = importTopology(textOf(file), version ?? null, target.out, overrides);
-  if (found.clusterYaml === null)
-    throw refusalOf(
-      found,
-      found.problems.map(problem => `${file}: ${problem}`),
-    );
+const readTopologyText = (file: string): string =>
+  decodeText(readFileOrThrowWithHint(file, 'Name a topology or an inventory.'));
+
+function importTopologyFile(file: string, { version, ...target }: ImportOptions, overrides: ImportOverrides): number {
+  const imported = importTopology(readTopologyText(file), version ?? null, target.out, overrides);
+  if (imported.clusterYaml === null) {
+    const problems = imported.problems.map(problem => `${file}: ${problem}`);
+    throw refusalOf(imported, problems);
+  }
+
   refuseToOverwriteClusterFile(target);
-  const missing = 'The file does not say everything: check version, data folders, and settings of FEs and BEs.';
-  writeImportedFile({ ...found, notes: [...found.notes, missing] }, target);
+  const reminder = 'The file does not say everything: check version, data folders, and settings of FEs and BEs.';
+  writeImportedFile({ ...imported, notes: [...imported.notes, reminder] }, target);
   return 0;
 }
 
@@ -75,15 +79,13 @@ function importYaml(file: string, { version, ...target }: ImportOptions, overrid
  * Returns the error for a failed import. It includes the draft that does not compile, for a person to finish by hand.
  */
 function refusalOf({ uncompilableText }: ImportFailure, sentences: readonly string[]): CompilerUserError {
-  const ofDraft = [
-    '',
-    'Nothing was written. You can finish this draft by hand:',
-    '',
-    ...(uncompilableText ?? '').trimEnd().split('\n'),
-  ];
-  return new CompilerUserError(
-    [...sentences, ...(uncompilableText === undefined ? [] : ofDraft)].map(replaceControlCharacters).join('\n'),
-  );
+  const lines = [...sentences];
+  if (uncompilableText !== undefined) {
+    const draftLines = uncompilableText.trimEnd().split('\n');
+    lines.push('', 'Nothing was written. You can finish this draft by hand:', '', ...draftLines);
+  }
+
+  return new CompilerUserError(lines.map(replaceControlCharacters).join('\n'));
 }
 
 /**
@@ -102,10 +104,11 @@ export function writeImportedFile(
 ): void {
   if (out === '-') process.stdout.write(clusterYaml);
   else {
-    writeFileAtomically(out, clusterYaml.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
-    const next = existsSync(join(dirname(out), schemaFor(out))) ? quoteCommand('compile') : '`init` in its folder';
+    writeFileAtomically(out, clusterYaml.replaceAll('./compiler/cluster.schema.json', schemaPathFor(out)));
+    const next = existsSync(join(dirname(out), schemaPathFor(out))) ? quoteCommand('compile') : '`init` in its folder';
     printToStdout(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run ${next}.`);
   }
+
   const width = Math.max(...machines.map(({ address }) => address.length));
   for (const { address, nodesDescription } of machines)
     process.stderr.write(`  ${address.padEnd(width)}  ${replaceControlCharacters(nodesDescription)}\n`);
@@ -118,7 +121,7 @@ const SCHEMAS = ['compiler/cluster.schema.json', '.github/actions/deploy/cluster
  * Returns the path of cluster.schema.json relative to a cluster file, for the `$schema` comment that editors read. It
  * begins with `./` for a top-level cluster, and with `../../` for one in `clusters/`.
  */
-function schemaFor(file: string): string {
+function schemaPathFor(file: string): string {
   const top = ['.', '..', '../..'].find(above => schemasIn(join(dirname(file), above)).length > 0) ?? '.';
   // Without a repository, name the file that `init` will write.
   const [schema = SCHEMAS[1]] = schemasIn(join(dirname(file), top));
@@ -131,9 +134,9 @@ const schemasIn = (folder: string): string[] => SCHEMAS.filter(schema => existsS
  * Returns the path of the app.env that a command-line argument means. The argument may also be the folder that holds
  * the file, and the file may be named app.env.txt, because Windows hides the `.txt`.
  */
-function findAppEnv(given: string): string {
-  const candidates = [given, `${given}.txt`, join(given, 'app.env'), join(given, 'app.env.txt')];
-  return candidates.find(file => existsSync(file) && !statSync(file).isDirectory()) ?? given;
+function findAppEnv(argument: string): string {
+  const candidates = [argument, `${argument}.txt`, join(argument, 'app.env'), join(argument, 'app.env.txt')];
+  return candidates.find(file => existsSync(file) && !statSync(file).isDirectory()) ?? argument;
 }
 
 function readHostEnv(file: string): HostEnvFiles {
@@ -142,22 +145,27 @@ function readHostEnv(file: string): HostEnvFiles {
     text: decodeText(readFileOrThrowWithHint(path, 'Name the app.env of each machine.')),
   });
   const appEnv = read(file);
+
   // If a service has two files, use the first: the plain name sorts before the one with `.txt`.
   const services = new Map<string, string>();
   for (const name of readdirSync(dirname(file)).sort()) {
     const service = serviceOfEnvFile(name);
     if (service !== undefined && !services.has(service)) services.set(service, name);
   }
+
   return { appEnv, serviceEnvs: [...services.values()].map(name => read(join(dirname(file), name))) };
 }
 
 /** Returns a sentence that names the files in a machine's folder that the import did not read, or nothing. */
-function unusedBeside(app: string, services: HostEnvFiles['serviceEnvs']): string[] {
-  const read = new Set([app, ...services.map(({ file }) => file)].map(file => basename(file)));
-  const others = readdirSync(dirname(app), { withFileTypes: true }).filter(one => one.isFile() && !read.has(one.name));
-  if (others.length === 0) return [];
-  const names = others.map(({ name }) => name).sort();
-  return [`${dirname(app)}: not read: ${abbreviateList(names, 8)}.`];
+function describeUnreadFiles({ appEnv, serviceEnvs }: HostEnvFiles): string[] {
+  const folder = dirname(appEnv.file);
+  const readNames = new Set([appEnv, ...serviceEnvs].map(({ file }) => basename(file)));
+  const unreadNames = readdirSync(folder, { withFileTypes: true })
+    .filter(entry => entry.isFile() && !readNames.has(entry.name))
+    .map(({ name }) => name)
+    .sort();
+
+  return unreadNames.length === 0 ? [] : [`${folder}: not read: ${abbreviateList(unreadNames, 8)}.`];
 }
 
 export const importFiles = (files: string[], options: ImportOptions, overrides: ImportOverrides): number =>

@@ -26,60 +26,94 @@ const ALLOWED_IN_NPM_CONFIG = new Set(['dry-run', 'hosts', 'service']);
  */
 export function processArgsWithSwallowedNpmFlags(program: Command, words = process.argv.slice(2)): string[] {
   if (process.env['npm_lifecycle_event'] === undefined) return words;
-  return restoreFlagsSwallowedByNpm(program, words, process.env, () => askNpm(namesOf(program)));
+  return restoreFlagsSwallowedByNpm(program, words, process.env, () => askNpm(optionNamesOf(program)));
 }
 
 /**
  * Returns `words` plus the flags that `npm run` swallowed and passed on as `npm_config_*` variables in `env`.
- * @param ask reads npm's own configuration; it is slow, so it is called only if `env` may hold a flag
+ * @param readNpmSettings reads npm's own configuration; it is slow, so it is called only if `env` may hold a flag
  * @throws what `program.error` throws, after it has printed how to write the command
  */
 export function restoreFlagsSwallowedByNpm(
   program: Command,
   words: readonly string[],
   env: Env,
-  ask: () => Settings,
+  readNpmSettings: () => Settings,
 ): string[] {
-  const command = program.commands.length === 0 ? program : program.commands.find(one => one.name() === words[0]);
+  const command = program.commands.length === 0 ? program : findSubcommand(program, words[0]);
   if (command === undefined) return [...words];
+
   const refuse = (message: string): never => program.showHelpAfterError(false).error(message);
-  const isOurs = (name: string): boolean => namesOf(program).includes(name);
-  const own = passesArgumentsThrough(command)
-    ? words.slice(0, 1 + words.slice(1).findIndex(word => !word.startsWith('-')))
-    : words;
-  const kept: string[] = [];
+  const restored: string[] = [];
   const unclear: Option[] = [];
   let settings: Settings | undefined;
-  for (const [name, value] of flagsOf(env)) {
-    // A swallowed `--yes` may belong to the other program, which must not run without it.
-    const option = command.options.find(
-      one => nameOf(one) === name && !(one.hidden && passesArgumentsThrough(command)),
-    );
-    if (option === undefined ? !isOurs(name) && !mayBeMistyped(command, name, value, env) : isTyped(option, own))
-      continue;
-    if (value === (option?.negate ? 'true' : '') && !option?.required) continue;
-    settings ??= ask();
-    const isSet = [String(settings[name]), JSON.stringify(settings[name])].includes(value);
+
+  for (const { name, value, option } of possiblySwallowedFlags(program, command, words, env)) {
+    settings ??= readNpmSettings();
+    const isConfigured = [String(settings[name]), JSON.stringify(settings[name])].includes(value);
+
     if (option === undefined) {
-      if (!isSet && (isOurs(name) || !(name in settings))) refuse(unknownFlag(command, name, env));
-    } else if (isSet && !ALLOWED_IN_NPM_CONFIG.has(name)) continue;
-    else if (option.required && value !== 'true') kept.push(`--${name}=${value}`);
-    else if (option.required || !['true', 'false', ''].includes(value)) unclear.push(option);
-    else if (value !== 'false') kept.push(option.long ?? '');
-    if (isSet && name === 'dry-run')
+      const belongsToNpm = name in settings && !optionNamesOf(program).includes(name);
+      if (!isConfigured && !belongsToNpm) refuse(unknownFlagMessage(command, name, env));
+    } else if (!isConfigured || ALLOWED_IN_NPM_CONFIG.has(name)) {
+      const optionWords = wordsForOption(option, name, value);
+      if (optionWords === null) unclear.push(option);
+      else restored.push(...optionWords);
+    }
+
+    if (isConfigured && name === 'dry-run')
       process.stderr.write(
         `dry-run=true is set in npm's configuration, so nothing is changed. To run for real, add --no-dry-run\n`,
       );
   }
-  if (unclear.length > 0) refuse(unclearFlags(command, words, kept, unclear, env));
-  return passesArgumentsThrough(command) ? [...words.slice(0, 1), ...kept, ...words.slice(1)] : [...words, ...kept];
+
+  if (unclear.length > 0) refuse(unclearFlagsMessage(command, { words, restored, unclear }, env));
+  if (passesArgumentsThrough(command)) return [...words.slice(0, 1), ...restored, ...words.slice(1)];
+  return [...words, ...restored];
+}
+
+const findSubcommand = (program: Command, name: string | undefined): Command | undefined =>
+  program.commands.find(command => command.name() === name);
+
+/** An `npm_config_*` variable that may be a flag for this program. */
+interface NpmFlag {
+  readonly name: string;
+  readonly value: string;
+  /** Undefined if the command has no option of this name. */
+  readonly option: Option | undefined;
+}
+
+/** Returns the variables that may change the command, without the options that `words` has already. */
+function possiblySwallowedFlags(program: Command, command: Command, words: readonly string[], env: Env): NpmFlag[] {
+  const passesThrough = passesArgumentsThrough(command);
+  const ownWords = passesThrough ? words.slice(0, 1 + words.slice(1).findIndex(word => !word.startsWith('-'))) : words;
+  // A swallowed `--yes` may belong to the other program, which must not run without it.
+  const options = command.options.filter(({ hidden }) => !(hidden && passesThrough));
+
+  return flagsOf(env).flatMap(([name, value]) => {
+    const option = options.find(candidate => optionNameOf(candidate) === name);
+    const mayBeSwallowed =
+      option === undefined
+        ? optionNamesOf(program).includes(name) || mayBeMistyped(command, name, value, env)
+        : !isTyped(option, ownWords);
+    const hasNoEffect = value === (option?.negate ? 'true' : '') && !option?.required;
+
+    return mayBeSwallowed && !hasNoEffect ? [{ name, value, option }] : [];
+  });
+}
+
+/** Returns the arguments that give the option this value; null if the variable does not show what the user typed. */
+function wordsForOption(option: Option, name: string, value: string): string[] | null {
+  if (option.required) return value === 'true' ? null : [`--${name}=${value}`];
+  if (!['true', 'false', ''].includes(value)) return null;
+  return value === 'false' ? [] : [option.long ?? ''];
 }
 
 /** Whether everything after the command's first argument goes to another program. Commander has no getter for this. */
 const passesArgumentsThrough = (command: Command): boolean =>
   (command as { readonly _passThroughOptions?: boolean })._passThroughOptions === true;
 
-/** Is the program started by `npx`, or by `npm exec`? */
+/** Whether `npx` or `npm exec` has started the program. */
 const isNpx = (env: Env): boolean => env['npm_lifecycle_event'] === 'npx';
 
 const PREFIX = 'npm_config_';
@@ -93,9 +127,10 @@ const flagsOf = (env: Env): [string, string][] =>
     .filter(([variable]) => variable.startsWith(PREFIX) && !(isNpx(env) && variable === `${PREFIX}yes`))
     .map(([variable, value]) => [variable.slice(PREFIX.length).replaceAll('_', '-'), value ?? '']);
 
-const nameOf = (option: Option): string => (option.long ?? '').replace(/^--(no-)?/, '');
+const optionNameOf = (option: Option): string => (option.long ?? '').replace(/^--(no-)?/, '');
 
-const namesOf = (program: Command): string[] => [program, ...program.commands].flatMap(one => one.options.map(nameOf));
+const optionNamesOf = (program: Command): string[] =>
+  [program, ...program.commands].flatMap(({ options }) => options.map(optionNameOf));
 
 const isTyped = ({ long }: Option, words: readonly string[]): boolean =>
   words.some(word => word === long || word.startsWith(`${long}=`));
@@ -105,45 +140,50 @@ const isTyped = ({ long }: Option, words: readonly string[]): boolean =>
  * and start a real deploy. npm 12 refuses unknown flags itself, so this matters only for older versions.
  */
 function mayBeMistyped(command: Command, name: string, value: string, env: Env): boolean {
-  if (value === '' || !(Number.parseInt(env['npm_config_npm_version'] ?? '', 10) < 12)) return false;
-  const changes = command.options.some(({ long, hidden }) => long === '--yes' && !hidden);
-  return (changes && value === 'true') || nearestMatch(name, namesOf(command)) !== undefined;
+  const swallowsUnknownFlags = Number.parseInt(env['npm_config_npm_version'] ?? '', 10) < 12;
+  if (value === '' || !swallowsUnknownFlags) return false;
+
+  const makesChanges = command.options.some(({ long, hidden }) => long === '--yes' && !hidden);
+  return (makesChanges && value === 'true') || nearestMatch(name, optionNamesOf(command)) !== undefined;
 }
 
-function unknownFlag(command: Command, name: string, env: Env): string {
-  const meant = nearestMatch(name, namesOf(command));
+function unknownFlagMessage(command: Command, name: string, env: Env): string {
+  const meant = nearestMatch(name, optionNamesOf(command));
   const hint = meant === undefined ? '' : ` Did you mean --${meant}?`;
-  return `error: ${command.name()} has no --${name}.${hint} Nothing was done. Its options: ${commandIn(command, env, ['--help'])}`;
+  return `error: ${command.name()} has no --${name}.${hint} Nothing was done. Its options: ${suggestedCommandLine(command, env, ['--help'])}`;
+}
+
+interface RestoredArguments {
+  /** The arguments that npm has passed on. */
+  readonly words: readonly string[];
+  readonly restored: readonly string[];
+  readonly unclear: readonly Option[];
 }
 
 /**
  * Returns the error message for options whose value npm swallowed or split off, with the command line to type instead.
  * The suggested line includes the user's value only if it is certain which option the value belongs to.
  */
-function unclearFlags(
-  command: Command,
-  words: readonly string[],
-  kept: readonly string[],
-  unclear: readonly Option[],
-  env: Env,
-): string {
-  const given = words.slice(command.parent === null ? 0 : 1);
-  const at = given.findIndex(word => word.startsWith('-'));
-  const stray = given.slice(0, at === -1 ? given.length : at);
-  const behind = given.slice(stray.length);
-  const [only] = unclear;
-  const certain = unclear.length === 1 && stray.length > 0 && command.registeredArguments.length === 0;
-  const flags = certain
-    ? [only?.long ?? '', localCommand(stray.join(only?.long === '--hosts' ? ',' : ' '))]
-    : unclear.map(option => option.flags);
-  const files = command.registeredArguments.map(argument => `<${argument.name()}>`);
-  const line = commandIn(command, env, [
-    ...files,
-    ...kept.map(word => localCommand(word)),
+function unclearFlagsMessage(command: Command, { words, restored, unclear }: RestoredArguments, env: Env): string {
+  const commandWords = words.slice(command.parent === null ? 0 : 1);
+  const firstFlagIndex = commandWords.findIndex(word => word.startsWith('-'));
+  const strayValues = firstFlagIndex === -1 ? commandWords : commandWords.slice(0, firstFlagIndex);
+  const laterWords = commandWords.slice(strayValues.length);
+
+  const [option] = unclear;
+  const isOwnerCertain = unclear.length === 1 && strayValues.length > 0 && command.registeredArguments.length === 0;
+  const flags = isOwnerCertain
+    ? [option?.long ?? '', localCommand(strayValues.join(option?.long === '--hosts' ? ',' : ' '))]
+    : unclear.map(unclearOption => unclearOption.flags);
+  const placeholders = command.registeredArguments.map(argument => `<${argument.name()}>`);
+
+  const line = suggestedCommandLine(command, env, [
+    ...placeholders,
+    ...restored.map(word => localCommand(word)),
     ...flags,
-    ...behind.map(word => localCommand(word)),
+    ...laterWords.map(word => localCommand(word)),
   ]);
-  const names = unclear.map(option => option.long).join(' and ');
+  const names = unclear.map(({ long }) => long).join(' and ');
   return `error: npm ${env['npm_config_npm_version'] ?? ''} kept ${names} for itself. Nothing was done. Write two dashes first:\n\n  ${line}`;
 }
 
@@ -151,8 +191,9 @@ function unclearFlags(
  * Returns the command line to suggest to the user: `npm run SCRIPT -- …`, or under npx only the part that follows `npx
  * PACKAGE`.
  */
-function commandIn(command: Command, env: Env, words: readonly string[]): string {
+function suggestedCommandLine(command: Command, env: Env, words: readonly string[]): string {
   if (isNpx(env)) return [command.name(), ...words].join(' ');
+
   const script = env['npm_lifecycle_event'] ?? command.name();
   const verb = script === command.name() || command.parent === null ? [] : [command.name()];
   return npmScriptCall(script, [...verb, ...words].join(' '));
@@ -162,12 +203,13 @@ function commandIn(command: Command, env: Env, words: readonly string[]): string
  * Asks npm for its configuration. If npm does not answer, all `npm_config_` variables count as configuration, and none
  * as a typed flag.
  */
-function askNpm(ours: readonly string[]): Settings {
-  const typed = flagsOf(process.env).filter(([name]) => nearestMatch(name, ours) !== undefined);
-  const others = { ...process.env };
-  for (const [name] of typed) delete others[PREFIX + name.replaceAll('-', '_')];
+function askNpm(optionNames: readonly string[]): Settings {
+  const typed = flagsOf(process.env).filter(([name]) => nearestMatch(name, optionNames) !== undefined);
+  const envWithoutFlags = { ...process.env };
+  for (const [name] of typed) delete envWithoutFlags[PREFIX + name.replaceAll('-', '_')];
+
   const npm = [process.env['npm_execpath'] ?? 'npm', 'config', 'list', '--json'];
-  const { stdout } = spawnSync(process.execPath, npm, { env: environmentOfNpm() ?? others, encoding: 'utf8' });
+  const { stdout } = spawnSync(process.execPath, npm, { env: environmentOfNpm() ?? envWithoutFlags, encoding: 'utf8' });
   try {
     return JSON.parse(stdout);
   } catch {
@@ -178,13 +220,15 @@ function askNpm(ours: readonly string[]): Settings {
 /** Returns the environment in which npm was started, or null without /proc (all but Linux). */
 function environmentOfNpm(): Record<string, string> | null {
   let pid = String(process.ppid);
-  for (let above = 0; above < 4; above += 1) {
+
+  for (let generation = 0; generation < 4; generation += 1) {
     if (/^npm\b/.test(readText(`/proc/${pid}/cmdline`) ?? '')) {
       const lines = readText(`/proc/${pid}/environ`)?.split('\0');
       return lines === undefined ? null : Object.fromEntries(lines.map(line => line.split(/=(.*)/s)));
     }
     pid = /^PPid:\s*(\d+)/m.exec(readText(`/proc/${pid}/status`) ?? '')?.[1] ?? '0';
   }
+
   return null;
 }
 
