@@ -45,11 +45,13 @@ export function compile(input: {
 }): CompileResult {
   const previous = readPreviousClusterJson(input.previous);
   const { cluster, root, diagnostics, spellingFixes } = readCluster({ ...input, previous: previous.json });
+
   if (previous.problem !== null) {
     const broken = brokenPreviousDiagnostic(input.previousFile ?? 'generated/cluster.json', previous.problem);
     return { files: null, clusterJson: null, diagnostics: [broken, ...diagnostics], spellingFixes };
   }
   if (cluster === null || root === undefined) return { files: null, clusterJson: null, diagnostics, spellingFixes };
+
   const before = {
     recordedDigests: parseDigestsFile(input.digestsFileText ?? ''),
     previousDigestsByService: digestsInClusterJson(previous.json),

@@ -7,7 +7,7 @@ import {
   toDiagnostics,
 } from './diagnostics/diagnostic.ts';
 import { mergeValueAndCharacterFixes, normalizeYamlValueSpellings, type ValueSpellingFix } from './forms/clean-form.ts';
-import type { Be, Cluster, Host } from './model/cluster.ts';
+import type { Be, Cluster, Fe, Host } from './model/cluster.ts';
 import { monitoringKinds } from './monitoring/service-kinds.ts';
 import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from './ports/allocate.ts';
 import { backupSettingsOf } from './rules/backup.ts';
@@ -34,7 +34,7 @@ import {
   type UnvalidatedCluster,
   type UnvalidatedHost,
 } from './rules/unvalidated-cluster.ts';
-import { CLUSTER_SCHEMA, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
+import { CLUSTER_SCHEMA, type ClusterValues, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
 import { relocateMisplacedKeys } from './schema/misplaced-keys.ts';
 import { repairMisparsedMappings } from './schema/repair-entries.ts';
 import { applyDefaults } from './schema/settings.ts';
@@ -73,47 +73,67 @@ export function readCluster(input: {
   others?: readonly OtherCluster[];
   readPreviousConf?: () => string;
 }): ClusterYamlReadResult {
-  const { text: written, findings: saved } = decodeClusterFile(input.text);
-  const { text, replacements, toOriginalSpan: inFile } = normalizeSource(written);
-  const before = { clusterJson: input.previous, readConfText: input.readPreviousConf ?? (() => '') };
-  const place = (findings: readonly ClusterYamlFinding[]): Diagnostic[] =>
-    toDiagnostics([...saved, ...findings.map(one => mapFindingSpans(one, inFile))], input.file, written);
-  if (saved.some(({ code }) => severityOf(code) === 'error'))
-    return { cluster: null, diagnostics: place([]), spellingFixes: [] };
-  const { root, findings: unparsable } = parseClusterYaml(text);
+  const { text: written, findings: encodingFindings } = decodeClusterFile(input.text);
+  const { text, replacements, toOriginalSpan } = normalizeSource(written);
+  const diagnosticsOf = (findings: readonly ClusterYamlFinding[]): Diagnostic[] => {
+    const inFile = findings.map(finding => mapFindingSpans(finding, toOriginalSpan));
+    return toDiagnostics([...encodingFindings, ...inFile], input.file, written);
+  };
+
+  const isUndecodable = encodingFindings.some(({ code }) => severityOf(code) === 'error');
+  if (isUndecodable) return { cluster: null, diagnostics: diagnosticsOf([]), spellingFixes: [] };
+
+  const { root, findings: syntaxFindings } = parseClusterYaml(text);
   if (root === null)
     return {
       cluster: null,
-      diagnostics: place(unparsable),
+      diagnostics: diagnosticsOf(syntaxFindings),
       spellingFixes: mergeValueAndCharacterFixes([], replacements),
     };
-  const foreign = detectConfigOfAnotherTool(root, input.file);
-  if (foreign !== undefined) return { cluster: null, diagnostics: place([foreign]), spellingFixes: [] };
-  const mended = repairMisparsedMappings(root);
-  const renamed = renameLegacyKeys(mended.root);
-  const placed = relocateMisplacedKeys(renamed.root);
-  const { root: clean, spellingFixes: values } = normalizeYamlValueSpellings(placed.root);
-  const spellingFixes = mergeValueAndCharacterFixes(
-    values.map(one => ({ ...one, at: inFile(one.at) })),
-    replacements,
-  );
-  const draft = readUnvalidatedCluster(clean);
-  const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.wasNeverDeployed));
-  const found = [...checkRules(draft, validateAgainstSchema(clean), input.previous), ...ports.findings];
+
+  const otherTool = detectConfigOfAnotherTool(root, input.file);
+  if (otherTool !== undefined) return { cluster: null, diagnostics: diagnosticsOf([otherTool]), spellingFixes: [] };
+
+  const canonical = canonicalize(root);
+  const valueFixes = canonical.valueFixes.map(fix => ({ ...fix, at: toOriginalSpan(fix.at) }));
+  const spellingFixes = mergeValueAndCharacterFixes(valueFixes, replacements);
+
+  const draft = readUnvalidatedCluster(canonical.root);
+  const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input));
+  const ruleFindings = [...checkRules(draft, validateAgainstSchema(canonical.root), input.previous), ...ports.findings];
+  const before = { clusterJson: input.previous, readConfText: input.readPreviousConf ?? (() => '') };
   const findings = suppressFollowOnSizingFindings([
-    ...mended.findings,
-    ...renamed.findings,
-    ...placed.findings,
-    ...downgradeExistingSecretErrors(found, text, before),
+    ...canonical.findings,
+    ...downgradeExistingSecretErrors(ruleFindings, text, before),
   ]);
-  const diagnostics = place(findings);
+  const diagnostics = diagnosticsOf(findings);
   if (diagnostics.some(({ severity }) => severity === 'error')) return { cluster: null, diagnostics, spellingFixes };
+
   const cluster = clusterOf(draft, ports);
-  const places = draft.hosts.map(({ at }) => at);
-  const shared = checkOtherClusters({ file: input.file, cluster }, places, input.others ?? []);
-  return shared.length === 0
-    ? { cluster, root: clean, diagnostics, spellingFixes }
-    : { cluster: null, diagnostics: place([...findings, ...shared]), spellingFixes };
+  const hostSpans = draft.hosts.map(host => host.at);
+  const conflicts = checkOtherClusters({ file: input.file, cluster }, hostSpans, input.others ?? []);
+  if (conflicts.length > 0)
+    return { cluster: null, diagnostics: diagnosticsOf([...findings, ...conflicts]), spellingFixes };
+
+  return { cluster, root: canonical.root, diagnostics, spellingFixes };
+}
+
+/** Gives each key its current name and place, and each value its canonical spelling, so that the rules see one form. */
+function canonicalize(root: YamlNode): {
+  root: YamlNode;
+  findings: readonly ClusterYamlFinding[];
+  valueFixes: readonly ValueSpellingFix[];
+} {
+  const repaired = repairMisparsedMappings(root);
+  const renamed = renameLegacyKeys(repaired.root);
+  const relocated = relocateMisplacedKeys(renamed.root);
+  const normalized = normalizeYamlValueSpellings(relocated.root);
+
+  return {
+    root: normalized.root,
+    findings: [...repaired.findings, ...renamed.findings, ...relocated.findings],
+    valueFixes: normalized.spellingFixes,
+  };
 }
 
 function portRequest(draft: UnvalidatedCluster): PortRequest {
@@ -135,9 +155,8 @@ function portRequest(draft: UnvalidatedCluster): PortRequest {
 
 function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
   const { cluster, starrocks, images, master_host, ...settings } = applyDefaults(CLUSTER_SCHEMA, draft);
-  const { registry, login, ...named } = images;
   const version = starrocks.version ?? '';
-  const usual = (name: string): string => (registry === null ? name : `${registry}/${name}`);
+
   return {
     ...settings,
     name: cluster ?? '',
@@ -149,21 +168,28 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     accept_warnings: [...new Set(settings.accept_warnings.filter(name => name !== null))],
     user: deployUserOf(draft),
     password_env: declaredPasswordEnvName(draft),
-    images: {
-      ...named,
-      fe: named.fe ?? usual(`starrocks/fe-ubuntu:${version}`),
-      be: named.be ?? usual(`starrocks/be-ubuntu:${version}`),
-      ...Object.fromEntries(
-        [...monitoringKinds, 'keepalived' as const].flatMap(kind =>
-          draft.images[kind] === undefined ? [[kind, usual(named[kind])]] : [],
-        ),
-      ),
-      // A mirror keeps Docker Hub's official images under `library/`.
-      haproxy:
-        draft.images.haproxy === undefined && registry !== null ? usual(`library/${named.haproxy}`) : named.haproxy,
-    },
-    registry_login: registryLoginOf(registry, login),
+    images: imagesOf(images, version, draft),
+    registry_login: registryLoginOf(images.registry, images.login),
     hosts: draft.hosts.map((host, position) => hostOf(host, ports.be[position] ?? [], draft)),
+  };
+}
+
+/** Returns the image of each service. Default images come from `images.registry`, if that is set. */
+function imagesOf(images: ClusterValues['images'], version: string, draft: UnvalidatedCluster): Cluster['images'] {
+  const { registry, login: _login, ...named } = images;
+  const inRegistry = (name: string): string => (registry === null ? name : `${registry}/${name}`);
+  const defaultToolImages = [...monitoringKinds, 'keepalived' as const]
+    .filter(kind => draft.images[kind] === undefined)
+    .map(kind => [kind, inRegistry(named[kind])] as const);
+  const isHaproxyMirrored = draft.images.haproxy === undefined && registry !== null;
+
+  return {
+    ...named,
+    fe: named.fe ?? inRegistry(`starrocks/fe-ubuntu:${version}`),
+    be: named.be ?? inRegistry(`starrocks/be-ubuntu:${version}`),
+    ...Object.fromEntries(defaultToolImages),
+    // A mirror keeps Docker Hub's official images under `library/`.
+    haproxy: isHaproxyMirrored ? inRegistry(`library/${named.haproxy}`) : named.haproxy,
   };
 }
 
@@ -171,26 +197,12 @@ function hostOf(host: UnvalidatedHost, ports: AllocatedPorts['be'][number], draf
   const address = host.address?.value ?? '';
   const memory = planMemory(host);
   const settings = applyDefaults(HOST_SCHEMA, host);
+
   return {
     ...settings,
     address,
     ssh: sshOf(settings.ssh, address),
-    fe:
-      host.fe === null
-        ? null
-        : {
-            role: host.fe,
-            heap_mib: memory.heap_mib,
-            container_memory: memory.fe_container_bytes,
-            conf: {
-              ...sharedDataConfLines(draft),
-              ...userConfLines(host.fe_conf),
-              ...secretConfLines(host.fe_secrets),
-            },
-            conf_ports: portNumbers({ ...sharedDataPorts(draft), ...confPortsOfFe(host.fe_conf) }),
-            files: containerFiles(host.fe_files, 'fe'),
-            secrets: secretEnvMapping(host.fe_secrets),
-          },
+    fe: feOf(host, memory, draft),
     be: ports.flatMap((bePorts, position) => {
       const be = host.be[position];
       return be === undefined ? [] : [beOf(host, be, bePorts, memory.be[position])];
@@ -200,14 +212,29 @@ function hostOf(host: UnvalidatedHost, ports: AllocatedPorts['be'][number], draf
   };
 }
 
+function feOf(host: UnvalidatedHost, memory: MemoryPlan, draft: UnvalidatedCluster): Fe | null {
+  if (host.fe === null) return null;
+
+  return {
+    role: host.fe,
+    heap_mib: memory.heap_mib,
+    container_memory: memory.fe_container_bytes,
+    conf: { ...sharedDataConfLines(draft), ...userConfLines(host.fe_conf), ...secretConfLines(host.fe_secrets) },
+    conf_ports: portNumbers({ ...sharedDataPorts(draft), ...confPortsOfFe(host.fe_conf) }),
+    files: containerFiles(host.fe_files, 'fe'),
+    secrets: secretEnvMapping(host.fe_secrets),
+  };
+}
+
 function beOf(
   host: UnvalidatedHost,
   be: UnvalidatedBe,
   ports: Be['ports'],
   share: MemoryPlan['be'][number] | undefined,
 ): Be {
-  const { index, conf, cpuset, memory_nodes, storage } = be;
+  const { index, conf, cpuset, memory_nodes } = be;
   const { be_log, be_spill } = host.folders;
+
   return {
     index,
     ports,
@@ -215,22 +242,29 @@ function beOf(
     container_memory: share?.container_bytes ?? 0,
     cpuset: cpuset?.value ?? null,
     memory_nodes: (memory_nodes ?? host.resources.memory_nodes)?.value ?? null,
-    storage: (storage.length > 0 ? storage : [undefined]).map((folder, position) => ({
-      // Treat an explicitly written default folder as not written. Otherwise the BE's state folder, whose place depends
-      // on this path, would move.
-      path:
-        position === 0 && folder?.path.value === defaultStorageFolder(host.deploy_dir.value, index)
-          ? null
-          : (folder?.path.value ?? null),
-      medium: folder?.medium?.value ?? null,
-      capacity: parseSizeWithSourceSpan(folder?.capacity)?.value ?? null,
-    })),
+    storage: storageOf(host, be),
     conf: { ...userConfLines(conf), ...secretConfLines(host.be_secrets) },
     conf_ports: portNumbers(confPortsOfBe(conf)),
     folders: { log: folderForBeInstance(be_log?.value, index), spill: folderForBeInstance(be_spill?.value, index) },
     files: containerFiles(host.be_files, 'be'),
     secrets: secretEnvMapping(host.be_secrets),
   };
+}
+
+function storageOf(host: UnvalidatedHost, { index, storage }: UnvalidatedBe): Be['storage'] {
+  const folders = storage.length > 0 ? storage : [undefined];
+
+  return folders.map((folder, position) => {
+    const path = folder?.path.value ?? null;
+    // Treat an explicitly written default folder as not written. Otherwise the BE's state folder, whose place depends
+    // on this path, would move.
+    const isDefault = position === 0 && path === defaultStorageFolder(host.deploy_dir.value, index);
+    return {
+      path: isDefault ? null : path,
+      medium: folder?.medium?.value ?? null,
+      capacity: parseSizeWithSourceSpan(folder?.capacity)?.value ?? null,
+    };
+  });
 }
 
 const portNumbers = (ports: ConfPorts): Record<string, number> =>

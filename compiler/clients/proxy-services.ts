@@ -21,44 +21,38 @@ const HAPROXY_CONFIG_FOLDER = '/usr/local/etc/haproxy';
 const openFilesLimit = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
 
 /** Returns the HAProxy service of the host; none if the host is not in `clients.hosts`. */
-export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] =>
-  proxy === null
-    ? []
-    : [
-        [
-          HAPROXY_SERVICE,
-          {
-            ...leastPrivilegeComposeSettings('haproxy'),
-            restart: 'unless-stopped',
-            ...loggingAndLabels(HAPROXY_SERVICE, 'HAPROXY'),
-            command: ['sh', `${HAPROXY_CONFIG_FOLDER}/haproxy.sh`, AUXILIARY_SERVICE_DATA_FOLDERS.haproxy],
-            ulimits: { nofile: { soft: openFilesLimit(ulimits), hard: openFilesLimit(ulimits) } },
-            // Let open connections finish their work, but not for long: pooled connections never close by themselves.
-            stop_grace_period: '30s',
-            volumes: [
-              `./conf/haproxy:${HAPROXY_CONFIG_FOLDER}:ro`,
-              `./data/haproxy:${AUXILIARY_SERVICE_DATA_FOLDERS.haproxy}`,
-            ],
-          },
-        ],
-      ];
+export function haproxyServices({ proxy, ulimits }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
+  if (proxy === null) return [];
+
+  const service = {
+    ...leastPrivilegeComposeSettings('haproxy'),
+    restart: 'unless-stopped',
+    ...loggingAndLabels(HAPROXY_SERVICE, 'HAPROXY'),
+    command: ['sh', `${HAPROXY_CONFIG_FOLDER}/haproxy.sh`, AUXILIARY_SERVICE_DATA_FOLDERS.haproxy],
+    ulimits: { nofile: { soft: openFilesLimit(ulimits), hard: openFilesLimit(ulimits) } },
+    // Let open connections finish their work, but not for long: pooled connections never close by themselves.
+    stop_grace_period: '30s',
+    volumes: [`./conf/haproxy:${HAPROXY_CONFIG_FOLDER}:ro`, `./data/haproxy:${AUXILIARY_SERVICE_DATA_FOLDERS.haproxy}`],
+  };
+  return [[HAPROXY_SERVICE, service]];
+}
 
 /**
  * Returns the files that the HAProxy container mounts. A change of haproxy.sh restarts the container. The other files
  * are reloaded without a restart when they change.
  */
-export function haproxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
+export function haproxyFiles(cluster: Cluster, { address: ownAddress, proxy }: Host): MountedFile[] {
   if (proxy === null) return [];
 
   // With a virtual IP (`clients.address`), list no other proxies, so that HAProxy closes its connections when it stops.
   // They must close before the IP moves to another machine, or their clients would wait for ever for an answer.
-  const others = proxy.address === null ? proxy.hosts.filter(host => host !== own) : [];
+  const otherProxies = proxy.address === null ? proxy.hosts.filter(host => host !== ownAddress) : [];
   return [
     mountedFile('conf/haproxy/follow-loads.lua', followLoads),
-    mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, own, proxy)),
+    mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, ownAddress, proxy)),
     mountedFile('conf/haproxy/haproxy.sh', haproxy, HAPROXY_SERVICE),
     mountedFile('conf/haproxy/leaders.lua', leaders),
-    mountedFile('conf/haproxy/others', others.map(other => `${other}\n`).join('')),
+    mountedFile('conf/haproxy/others', otherProxies.map(address => `${address}\n`).join('')),
   ];
 }
 
@@ -80,25 +74,31 @@ frontend health
 
 /**
  * Returns the text of haproxy.cfg. HAProxy forwards MySQL connections as plain TCP, so a client's TLS ends at the FE.
- * @param own the address of the machine that gets this file
+ * @param ownAddress the machine that gets this file
  */
-function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: ClientProxy): string {
+function haproxyConfig({ hosts, fe_ports }: Cluster, ownAddress: string, proxy: ClientProxy): string {
   const { address, port, http_port } = proxy;
   const { query_port, http_port: health } = fe_ports;
-  const servers = (to: number, more = ''): string =>
+
+  const servers = (serverPort: number, options = ''): string =>
     hosts
       .flatMap(host => (host.fe === null ? [] : [host.address]))
-      .map(fe => `  server ${fe} ${hostPort(fe, to)}${more.replace('NAME', fe)}\n`)
+      .map(fe => `  server ${fe} ${hostPort(fe, serverPort)}${options.replace('NAME', fe)}\n`)
       .join('');
   const names = hosts
     .filter(host => isHostNameRatherThanIp(host.address) && (host.fe !== null || host.be.length > 0))
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
+
   // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
-  const listen = isHostNameRatherThanIp(own) ? '' : own;
+  const listen = isHostNameRatherThanIp(ownAddress) ? '' : ownAddress;
   // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a
   // capability).
-  const binds = (at: number): string =>
-    `bind ${hostPort(listen, at)}${address === null || listen === '' ? '' : `\n  bind ${hostPort(address, at)} transparent`}`;
+  const binds = (listenPort: number): string => {
+    const ownBind = `bind ${hostPort(listen, listenPort)}`;
+    if (address === null || listen === '') return ownBind;
+    return `${ownBind}\n  bind ${hostPort(address, listenPort)} transparent`;
+  };
+
   return `# ${GENERATED_NOTICE} HAProxy reads this file again when it changes.
 global
   log stdout format raw local0 notice
@@ -191,41 +191,40 @@ const KEEPALIVED_CONFIG_FOLDER = '/etc/starrocks-keepalived';
  * Returns the keepalived service, which moves the clients' virtual IP between machines. Returns none on a host without
  * HAProxy, or if there is no such IP.
  */
-export const keepalivedServices = ({ proxy }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] =>
-  proxy === null || proxy.address === null
-    ? []
-    : [
-        [
-          KEEPALIVED_SERVICE,
-          {
-            // keepalived needs NET_ADMIN to assign the virtual IP, and NET_RAW to send VRRP and ARP packets. The helper
-            // also lets it use its mounted folders, which may belong to the SSH user.
-            ...leastPrivilegeComposeSettings('keepalived', 'NET_ADMIN', 'NET_RAW'),
-            restart: 'unless-stopped',
-            ...loggingAndLabels(KEEPALIVED_SERVICE, 'KEEPALIVED'),
-            // keepalived has no official image, and the unofficial ones have different entrypoints.
-            entrypoint: ['sh', `${KEEPALIVED_CONFIG_FOLDER}/keepalived.sh`],
-            command: [AUXILIARY_SERVICE_DATA_FOLDERS.keepalived, proxy.address],
-            tmpfs: ['/run'],
-            volumes: [
-              `./conf/keepalived:${KEEPALIVED_CONFIG_FOLDER}:ro`,
-              `./data/keepalived:${AUXILIARY_SERVICE_DATA_FOLDERS.keepalived}`,
-            ],
-          },
-        ],
-      ];
+export function keepalivedServices({ proxy }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
+  if (proxy === null || proxy.address === null) return [];
+
+  const service = {
+    // keepalived needs NET_ADMIN to assign the virtual IP, and NET_RAW to send VRRP and ARP packets. The common
+    // settings also let it use its mounted folders, which may belong to the SSH user.
+    ...leastPrivilegeComposeSettings('keepalived', 'NET_ADMIN', 'NET_RAW'),
+    restart: 'unless-stopped',
+    ...loggingAndLabels(KEEPALIVED_SERVICE, 'KEEPALIVED'),
+    // keepalived has no official image, and the unofficial ones have different entrypoints.
+    entrypoint: ['sh', `${KEEPALIVED_CONFIG_FOLDER}/keepalived.sh`],
+    command: [AUXILIARY_SERVICE_DATA_FOLDERS.keepalived, proxy.address],
+    tmpfs: ['/run'],
+    volumes: [
+      `./conf/keepalived:${KEEPALIVED_CONFIG_FOLDER}:ro`,
+      `./data/keepalived:${AUXILIARY_SERVICE_DATA_FOLDERS.keepalived}`,
+    ],
+  };
+  return [[KEEPALIVED_SERVICE, service]];
+}
 
 /** Returns the files that keepalived mounts. Its container rereads `settings` whenever that file changes. */
-export function keepalivedFiles({ address: own, proxy }: Host): MountedFile[] {
+export function keepalivedFiles({ address: ownAddress, proxy }: Host): MountedFile[] {
   if (proxy === null || proxy.address === null) return [];
+
   const settings = {
-    own,
-    others: proxy.hosts.filter(host => host !== own).join(' '),
+    own: ownAddress,
+    others: proxy.hosts.filter(host => host !== ownAddress).join(' '),
     // Give each machine another VRRP priority, or several would claim the virtual IP at the same moment. Stay below
     // 255, which VRRP reserves for the owner of an address.
-    priority: Math.max(1, 250 - 20 * proxy.hosts.indexOf(own)),
+    priority: Math.max(1, 250 - 20 * proxy.hosts.indexOf(ownAddress)),
     health: haproxyHealthUrl(proxy),
   };
+
   const lines = Object.entries(settings).map(([name, value]) => `${name} ${value}\n`);
   return [
     mountedFile('conf/keepalived/keepalived.sh', keepalived, KEEPALIVED_SERVICE),

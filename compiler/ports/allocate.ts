@@ -69,22 +69,24 @@ export function allocatePorts(request: PortRequest, previous: PreviousPorts): Al
   const findings: ClusterYamlFinding[] = [];
   const fe = portsOfFes(request, previous);
   const be = request.hosts.map(host => allocateHost(host, fe, previous, findings));
-  const first = request.hosts.find(({ carriesFe }) => carriesFe);
-  if (first !== undefined) findings.push(...collisionsOfFes(fe, first));
-  return { fe: recordOf(fe, fePortNames), be, findings: distinct(findings) };
+
+  const firstFeHost = request.hosts.find(({ carriesFe }) => carriesFe);
+  if (firstFeHost !== undefined) findings.push(...collisionsOfFes(fe, firstFeHost));
+
+  return { fe: portsByName(fe, fePortNames), be, findings: distinct(findings) };
 }
 
 type FePortClaim = Omit<PortClaim, 'at'> & { readonly settingName: FePortName; readonly at: Span | null };
 
 function portsOfFes(request: PortRequest, previous: PreviousPorts): FePortClaim[] {
   return fePortNames.map(name => {
+    const setting = { settingName: name, serviceLabel: 'the FE' };
     const written = request.fe[name];
-    if (written !== undefined)
-      return { port: written.value, settingName: name, serviceLabel: 'the FE', origin: 'written', at: written.at };
-    const before = previous.fe[name];
-    if (before !== undefined)
-      return { port: before, settingName: name, serviceLabel: 'the FE', origin: 'allocated', at: null };
-    return { port: defaultPort(name), settingName: name, serviceLabel: 'the FE', origin: 'default', at: null };
+    const allocated = previous.fe[name];
+
+    if (written !== undefined) return { ...setting, port: written.value, origin: 'written', at: written.at };
+    if (allocated !== undefined) return { ...setting, port: allocated, origin: 'allocated', at: null };
+    return { ...setting, port: defaultPort(name), origin: 'default', at: null };
   });
 }
 
@@ -92,8 +94,8 @@ function portsOfFes(request: PortRequest, previous: PreviousPorts): FePortClaim[
 function collisionsOfFes(fe: readonly FePortClaim[], { address, at }: HostRequest): ClusterYamlFinding[] {
   const claims = fe.map((claim): PortClaim => ({ ...claim, at: claim.at ?? at }));
   return claims.flatMap((claim, index) => {
-    const other = claims.slice(0, index).find(({ port }) => port === claim.port);
-    return other === undefined ? [] : [collision(address, other, claim)];
+    const earlier = claims.slice(0, index).find(({ port }) => port === claim.port);
+    return earlier === undefined ? [] : [collision(address, earlier, claim)];
   });
 }
 
@@ -107,44 +109,64 @@ function allocateHost(
   previous: PreviousPorts,
   findings: ClusterYamlFinding[],
 ): BePorts[] {
+  const fixedClaims = host.be.map(instance => fixedPorts(host.address, instance, previous));
   const taken = new Map<number, PortClaim>();
-  const claim = (next: PortClaim): void => {
-    const first = taken.get(next.port);
-    if (first === undefined) taken.set(next.port, next);
-    else if (!isStandardFePort(first) || !isStandardFePort(next)) findings.push(collision(host.address, first, next));
-  };
-  if (host.carriesFe) {
-    for (const port of fe) claim({ ...port, at: port.at ?? host.at });
-    for (const port of confClaims(host.fe_conf_ports, 'the FE')) claim(port);
+
+  for (const claim of immovableClaims(host, fe, fixedClaims.flat())) {
+    const holder = taken.get(claim.port);
+    if (holder === undefined) taken.set(claim.port, claim);
+    else if (!isStandardFePort(holder) || !isStandardFePort(claim))
+      findings.push(collision(host.address, holder, claim));
   }
-  for (const port of confClaims(host.monitoring_ports, '`monitoring`')) claim(port);
-  for (const port of confClaims(host.proxy_ports, '`clients`')) claim(port);
-  for (const { index, conf_ports } of host.be)
-    for (const port of confClaims(conf_ports, beDisplayName(index))) claim(port);
-  const fixed = host.be.map(instance => fixedPorts(host.address, instance, previous));
-  for (const origin of ['written', 'allocated'])
-    for (const port of fixed.flat()) if (port.origin === origin) claim(port);
+
   // A new BE avoids the FE ports even on a machine without an FE, because the machine may get one later.
   const avoided = new Set(fe.map(({ port }) => port));
   return host.be.map((instance, position) => {
-    const claims: PortClaim[] = [...(fixed[position] ?? [])];
-    const moved: PortClaim[] = [];
-    for (const name of bePortNames.filter(wanted => !claims.some(({ settingName: given }) => given === wanted))) {
-      const port = nextFree(defaultPort(name), taken, avoided);
-      const given: PortClaim = {
-        port,
-        settingName: name,
-        serviceLabel: beDisplayName(instance.index),
-        origin: 'default',
-        at: instance.at,
-      };
-      taken.set(port, given);
-      claims.push(given);
-      if (port !== defaultPort(name)) moved.push(given);
-    }
-    if (moved.length > 0) findings.push(movedPorts(host.address, instance, moved));
-    return recordOf(claims, bePortNames);
+    const fixed = fixedClaims[position] ?? [];
+    const missingNames = bePortNames.filter(name => !fixed.some(({ settingName }) => settingName === name));
+    const chosen = missingNames.map(name => claimFreePort(instance, name, taken, avoided));
+
+    const moved = chosen.filter(({ settingName, port }) => port !== defaultPort(settingName));
+    if (moved.length > 0) findings.push(movedPortsNotice(host.address, instance, moved));
+    return portsByName([...fixed, ...chosen], bePortNames);
   });
+}
+
+/**
+ * Returns the ports of a machine that the compiler may not move. Of two claims on one port, the earlier gets it.
+ * @param backendClaims the ports of its BEs that are written in cluster.yaml, or were allocated before
+ */
+function immovableClaims(
+  host: HostRequest,
+  fe: readonly FePortClaim[],
+  backendClaims: readonly PortClaim[],
+): PortClaim[] {
+  const standardFeClaims = fe.map(claim => ({ ...claim, at: claim.at ?? host.at }));
+  const feClaims = host.carriesFe ? [...standardFeClaims, ...confClaims(host.fe_conf_ports, 'the FE')] : [];
+
+  return [
+    ...feClaims,
+    ...confClaims(host.monitoring_ports, '`monitoring`'),
+    ...confClaims(host.proxy_ports, '`clients`'),
+    ...host.be.flatMap(({ index, conf_ports }) => confClaims(conf_ports, beDisplayName(index))),
+    ...backendClaims.filter(({ origin }) => origin === 'written'),
+    ...backendClaims.filter(({ origin }) => origin === 'allocated'),
+  ];
+}
+
+/** Gives a BE the default port or the next free one, and adds that port to `taken`. */
+function claimFreePort(
+  { index, at }: InstanceRequest,
+  settingName: BePortName,
+  taken: Map<number, PortClaim>,
+  avoided: ReadonlySet<number>,
+): PortClaim & { readonly settingName: BePortName } {
+  let port = defaultPort(settingName);
+  while (taken.has(port) || avoided.has(port) || isEphemeralPort(port)) port += 1;
+
+  const claim = { port, settingName, serviceLabel: beDisplayName(index), origin: 'default', at } as const;
+  taken.set(port, claim);
+  return claim;
 }
 
 /** Whether the claim is one of the FE's standard ports. `collisionsOfFes` reports collisions among those. */
@@ -162,25 +184,19 @@ const confClaims = (ports: InstanceRequest['conf_ports'], owner: string): PortCl
 
 function fixedPorts(address: string, instance: InstanceRequest, previous: PreviousPorts): PortClaim[] {
   const before = previous.beByInstanceKey.get(beInstanceKey(address, instance.index)) ?? {};
+
   return bePortNames.flatMap((name): PortClaim[] => {
+    const setting = { settingName: name, serviceLabel: beDisplayName(instance.index) };
     const written = instance.ports[name];
-    const owner = beDisplayName(instance.index);
-    if (written !== undefined)
-      return [{ port: written.value, settingName: name, serviceLabel: owner, origin: 'written', at: written.at }];
     const allocated = before[name];
-    return allocated === undefined
-      ? []
-      : [{ port: allocated, settingName: name, serviceLabel: owner, origin: 'allocated', at: instance.at }];
+
+    if (written !== undefined) return [{ ...setting, port: written.value, origin: 'written', at: written.at }];
+    if (allocated !== undefined) return [{ ...setting, port: allocated, origin: 'allocated', at: instance.at }];
+    return [];
   });
 }
 
-function nextFree(from: number, taken: ReadonlyMap<number, unknown>, avoided: ReadonlySet<number>): number {
-  let port = from;
-  while (taken.has(port) || avoided.has(port) || isEphemeralPort(port)) port += 1;
-  return port;
-}
-
-function recordOf<Name extends FePortName | BePortName>(
+function portsByName<Name extends FePortName | BePortName>(
   claims: readonly { readonly settingName: string; readonly port: number }[],
   names: readonly Name[],
 ): Record<Name, number> {
@@ -188,28 +204,30 @@ function recordOf<Name extends FePortName | BePortName>(
   return Object.fromEntries(names.map(name => [name, byName.get(name) ?? defaultPort(name)])) as Record<Name, number>;
 }
 
-const origins = { written: '', allocated: ', as allocated before', default: ', the default' } as const;
+const ORIGIN_TEXTS = { written: '', allocated: ', as allocated before', default: ', the default' } as const;
 
 function collision(address: string, first: PortClaim, second: PortClaim): ClusterYamlFinding {
   // Report the error at a port that is written in cluster.yaml, because the user can change it there. If both ports are
   // written, choose the later one.
-  const swap = first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
-  const [culprit, other] = swap ? [first, second] : [second, first];
+  const blamesFirst = first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
+  const culprit = blamesFirst ? first : second;
+  const rival = blamesFirst ? second : first;
+
   return {
     code: 'E_PORT_COLLISION',
     at: culprit.at,
-    message: `On ${address}, \`${culprit.settingName}\` of ${culprit.serviceLabel} is ${culprit.port}${origins[culprit.origin]}, and so is \`${other.settingName}\` of ${other.serviceLabel}${origins[other.origin]}.`,
-    hint: hintFor(culprit, other),
-    related: [
-      {
-        at: other.at,
-        message: `\`${other.settingName}\` of ${other.serviceLabel} is ${other.port}${origins[other.origin]}`,
-      },
-    ],
+    message: `On ${address}, ${describeClaim(culprit)}, and so is ${settingLabel(rival)}${ORIGIN_TEXTS[rival.origin]}.`,
+    hint: collisionHint(culprit, rival),
+    related: [{ at: rival.at, message: describeClaim(rival) }],
   };
 }
 
-function hintFor(culprit: PortClaim, { at, port }: PortClaim): string {
+const settingLabel = ({ settingName, serviceLabel }: PortClaim): string => `\`${settingName}\` of ${serviceLabel}`;
+
+const describeClaim = (claim: PortClaim): string =>
+  `${settingLabel(claim)} is ${claim.port}${ORIGIN_TEXTS[claim.origin]}`;
+
+function collisionHint(culprit: PortClaim, { at, port }: PortClaim): string {
   const name = `\`${culprit.settingName}\``;
   if (culprit.origin !== 'written') return `Give one of them another port: write ${name} under \`ports\`.`;
   // Both ports come from the same line of `be_conf`, which applies to several BE instances.
@@ -218,7 +236,11 @@ function hintFor(culprit: PortClaim, { at, port }: PortClaim): string {
   return 'Give one of them another port.';
 }
 
-function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly PortClaim[]): ClusterYamlFinding {
+function movedPortsNotice(
+  address: string,
+  { index, at }: InstanceRequest,
+  moved: readonly PortClaim[],
+): ClusterYamlFinding {
   const ports = moved.map(({ settingName, port }) => `\`${settingName}\` ${port}`).join(', ');
   return {
     code: 'N_PORT_MOVED',
@@ -240,21 +262,28 @@ const beInstanceKey = (address: string, index: BeIndex): string => `${address}/$
 /**
  * Reads the ports from a previous cluster.json of any release, and ignores everything that is not a valid port.
  * @param previous parsed JSON, or undefined if there is none
- * @param tried true if these ports were never deployed; then only BEs that share a machine keep theirs
+ * @param options.wasNeverDeployed true if these ports were never deployed; then only BEs that share a machine keep theirs
  */
-export function readPreviousPorts(previous: unknown, tried = false): PreviousPorts {
+export function readPreviousPorts(
+  previous: unknown,
+  { wasNeverDeployed = false }: { readonly wasNeverDeployed?: boolean } = {},
+): PreviousPorts {
   const be = new Map<string, Partial<BePorts>>();
+
   for (const host of jsonArrayField(previous, 'hosts')) {
     const address = jsonField(host, 'address');
     const services = jsonArrayField(host, 'be');
-    if (tried && services.length < 2) continue;
+    if (wasNeverDeployed && services.length < 2) continue;
+
     for (const service of services) {
       const index = jsonField(service, 'index');
       if (typeof address !== 'string' || (typeof index !== 'number' && index !== 'cn')) continue;
       be.set(beInstanceKey(address, index), portsOf(jsonField(service, 'ports'), bePortNames));
     }
   }
-  return { fe: tried ? {} : portsOf(jsonField(previous, 'fe_ports'), fePortNames), beByInstanceKey: be };
+
+  const fe = wasNeverDeployed ? {} : portsOf(jsonField(previous, 'fe_ports'), fePortNames);
+  return { fe, beByInstanceKey: be };
 }
 
 function portsOf<Name extends keyof FePorts | BePortName>(
@@ -264,7 +293,8 @@ function portsOf<Name extends keyof FePorts | BePortName>(
   const ports: Partial<Record<Name, number>> = {};
   for (const name of names) {
     const port = jsonField(value, name);
-    if (typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535) ports[name] = port;
+    const isValid = typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535;
+    if (isValid) ports[name] = port;
   }
   return ports;
 }

@@ -97,10 +97,11 @@ export function neededPorts(
   callers: readonly Caller[],
   nodes: readonly ListeningNode[],
 ): NeededPort[] {
-  const all = CONNECTIONS.filter(
+  const connections = CONNECTIONS.filter(
     ({ from, onlyWithSharedData }) =>
       from.some(caller => callers.includes(caller)) && (shared_data !== null || !onlyWithSharedData),
-  ).flatMap(({ to, ports, isVital = false }) =>
+  );
+  const needs = connections.flatMap(({ to, ports, isVital = false }) =>
     ports.flatMap(portName =>
       nodes
         .flatMap(node => (to.includes(node.kind) ? (node.ports[portName] ?? []) : []))
@@ -108,7 +109,9 @@ export function neededPorts(
         .map(port => ({ port, portName, isVital })),
     ),
   );
+
+  // A port that several connections need is vital if any of them is.
   const byPort = new Map<number, NeededPort>();
-  for (const one of all) if (!byPort.get(one.port)?.isVital) byPort.set(one.port, one);
+  for (const need of needs) if (!byPort.get(need.port)?.isVital) byPort.set(need.port, need);
   return [...byPort.values()];
 }

@@ -20,15 +20,15 @@ interface KnownJvmOption {
 
 /**
  * Every `-XX:` option of JDK 8, 11, 17 and 21, by name, from `java -XX:+PrintFlagsFinal` on x86. Options that a JDK
- * does not print were tried on it. In jvm-options.json, each key has four letters: the option's `form`, then its
+ * does not print were tried on it. In jvm-options.json, each key has four letters: the option's `syntax`, then its
  * `JvmSupport` in JDK 11, 17 and 21.
  */
-const known: ReadonlyMap<string, KnownJvmOption> = new Map(
+const KNOWN_OPTIONS: ReadonlyMap<string, KnownJvmOption> = new Map(
   Object.entries(options).flatMap(([key, names]) => {
-    const [form = '', ...taken] = key;
-    const [eleven, seventeen, twentyOne] = taken as JvmSupport[];
+    const [syntax = '', ...support] = key;
+    const [eleven, seventeen, twentyOne] = support as JvmSupport[];
     const option: KnownJvmOption = {
-      syntax: form,
+      syntax,
       supportByJavaVersion: { 11: eleven ?? 'p', 17: seventeen ?? 'p', 21: twentyOne ?? 'p' },
     };
     return names.map(name => [name, option] as const);
@@ -50,44 +50,59 @@ export interface JvmOptionProblem {
 
 /** Returns those options with which a JVM of this major version does not start, in their order. */
 export function jvmOptionProblems(written: readonly string[], java: number): JvmOptionProblem[] {
-  const ignores = written.includes('-XX:+IgnoreUnrecognizedVMOptions');
+  const ignoresUnknownOptions = written.includes('-XX:+IgnoreUnrecognizedVMOptions');
+
   return written.flatMap((option, position) => {
-    const found = jvmOptionProblem(option, java, written.slice(0, position));
-    return found === null || (ignores && found.kind !== 'refused') ? [] : [{ option, ...found }];
+    const problem = jvmOptionProblem(option, java, written.slice(0, position));
+    if (problem === null) return [];
+
+    const isIgnored = ignoresUnknownOptions && problem.kind !== 'refused';
+    return isIgnored ? [] : [{ option, ...problem }];
   });
 }
 
-type Found = Omit<JvmOptionProblem, 'option'> | null;
+type ProblemOrNull = Omit<JvmOptionProblem, 'option'> | null;
 
-function jvmOptionProblem(option: string, java: number, before: readonly string[]): Found {
+function jvmOptionProblem(option: string, java: number, before: readonly string[]): ProblemOrNull {
   const [, sign = '', name = '', value] = /^-XX:([+-]?)(\w+)(?:=(.*))?$/.exec(option) ?? [];
-  if (name === '') return removedInJava9(option) ?? size(option) ?? securityManager(option, java);
-  const there = known.get(name);
-  if (there === undefined) {
-    const near = nearestMatch(name, [...known.keys()], 2);
-    return { kind: 'strange', replacements: near === undefined ? [] : [option.replace(name, near)] };
+  if (name === '') return removedInJava9Problem(option) ?? sizeProblem(option) ?? securityManagerProblem(option, java);
+
+  const knownOption = KNOWN_OPTIONS.get(name);
+  if (knownOption === undefined) {
+    const similarName = nearestMatch(name, [...KNOWN_OPTIONS.keys()], 2);
+    return { kind: 'strange', replacements: similarName === undefined ? [] : [option.replace(name, similarName)] };
   }
-  const taken = there.supportByJavaVersion[java] ?? 'p';
-  if (taken === '-') return { kind: 'unknown', replacements: [] };
-  const right = rightForm(there.syntax, { plusOrMinus: sign, name, value });
-  const unlock = taken === 'p' || before.includes(UNLOCK[taken]) ? [] : [UNLOCK[taken]];
-  return right === option && unlock.length === 0 ? null : { kind: 'refused', replacements: [...unlock, right] };
+
+  const support = knownOption.supportByJavaVersion[java] ?? 'p';
+  if (support === '-') return { kind: 'unknown', replacements: [] };
+
+  const wellFormed = wellFormedOption(knownOption.syntax, { sign, name, value });
+  const unlock = support === 'p' || before.includes(UNLOCK[support]) ? [] : [UNLOCK[support]];
+  if (wellFormed === option && unlock.length === 0) return null;
+
+  return { kind: 'refused', replacements: [...unlock, wellFormed] };
 }
 
 const NUMBER = /^-?(0x[\da-f]+|\d+)[kmgt]?$/i;
 
+/** The parts of an `-XX:` option. */
+interface OptionParts {
+  /** `+`, `-` or ''. */
+  readonly sign: string;
+  readonly name: string;
+  readonly value: string | undefined;
+}
+
 /** Returns the option as the JVM reads it: `-XX:+UseG1GC`, `-XX:MaxDirectMemorySize=8G`. */
-function rightForm(
-  form: string,
-  {
-    plusOrMinus,
-    name,
-    value,
-  }: { readonly plusOrMinus: string; readonly name: string; readonly value: string | undefined },
-): string {
-  if (form === 'b') return `-XX:${value === undefined ? plusOrMinus || '+' : value === 'false' ? '-' : '+'}${name}`;
-  if (form !== 'n' || NUMBER.test(value ?? '')) return `-XX:${name}=${value ?? ''}`;
-  return `-XX:${name}=${plainSize(value ?? '')}`;
+function wellFormedOption(syntax: string, { sign, name, value }: OptionParts): string {
+  if (syntax === 'b') {
+    const isOff = value === undefined ? sign === '-' : value === 'false';
+    return `-XX:${isOff ? '-' : '+'}${name}`;
+  }
+
+  const text = value ?? '';
+  const isMalformedNumber = syntax === 'n' && !NUMBER.test(text);
+  return `-XX:${name}=${isMalformedNumber ? plainSize(text) : text}`;
 }
 
 /** Returns `8G` for `8GB`, and `200` for `200ms`. */
@@ -96,12 +111,12 @@ const plainSize = (written: string): string => {
   return `${number}${unit}`;
 };
 
-function size(option: string): Found {
+function sizeProblem(option: string): ProblemOrNull {
   const [, name = '', value = ''] = /^(-X(?:ms|mx|mn|ss))(.*)$/.exec(option) ?? [];
   return name === '' || NUMBER.test(value) ? null : { kind: 'refused', replacements: [`${name}${plainSize(value)}`] };
 }
 
-function removedInJava9(option: string): Found {
+function removedInJava9Problem(option: string): ProblemOrNull {
   if (/^-(Xincgc|d32|d64)$/.test(option)) return { kind: 'unknown', replacements: [] };
   return /^-(Djava\.(ext|endorsed)\.dirs=|Xbootclasspath\/p:)/.test(option)
     ? { kind: 'refused', replacements: [] }
@@ -112,5 +127,5 @@ function removedInJava9(option: string): Found {
  * Refuses `-Djava.security.manager=allow` and `=disallow` before Java 12, which reads the word as a class name and
  * fails.
  */
-const securityManager = (option: string, java: number): Found =>
+const securityManagerProblem = (option: string, java: number): ProblemOrNull =>
   java < 12 && /^-Djava\.security\.manager=(dis)?allow$/.test(option) ? { kind: 'refused', replacements: [] } : null;

@@ -33,7 +33,7 @@ const UNVERIFIED_SERIES = '4.0';
  */
 export function isFeDefault(name: string, value: string, release: string): boolean | null {
   const byDefault = defaultOf(name, release);
-  return byDefault === null ? null : matches(value, byDefault);
+  return byDefault === null ? null : matchesDefault(value, byDefault);
 }
 
 /**
@@ -48,14 +48,17 @@ function defaultOf(name: string, release: string): string | null {
   const known = entryOf(name);
   if (known === undefined || known === '*') return null;
   if (typeof known === 'string') return known;
+
   const changes = RELEASE_SERIES.filter(series => known[series.name] !== undefined);
-  const last = changes.findLast(({ name: since }) => isAtLeast(release, `${since}.0`)) ?? changes[0];
-  const next = last === undefined ? undefined : changes[changes.indexOf(last) + 1];
-  if (seriesOf(release) === UNVERIFIED_SERIES && next?.name === '4.1') return null;
-  return last === undefined ? null : (known[last.name] ?? null);
+  const lastChange = changes.findLast(({ name: since }) => isAtLeast(release, `${since}.0`)) ?? changes[0];
+  if (lastChange === undefined) return null;
+
+  const nextChange = changes[changes.indexOf(lastChange) + 1];
+  const mayHaveNextDefault = seriesOf(release) === UNVERIFIED_SERIES && nextChange?.name === '4.1';
+  return mayHaveNextDefault ? null : (known[lastChange.name] ?? null);
 }
 
-function matches(value: string, byDefault: string): boolean {
+function matchesDefault(value: string, byDefault: string): boolean {
   if (byDefault.startsWith('*')) return value.endsWith(byDefault.slice(1));
   // An FE prints an unset string setting as `null`, so that word matches an empty default.
   return value === byDefault || (byDefault === '' && value === 'null');
@@ -65,7 +68,7 @@ function matches(value: string, byDefault: string): boolean {
 export type ConfFile = 'fe_conf' | 'be_conf';
 
 /** The keys of be.conf that config.h of 4.1 declares as integers, with their width. */
-const bitsOfBe: ReadonlyMap<string, bigint> = new Map([
+const BE_INTEGER_BITS: ReadonlyMap<string, bigint> = new Map([
   ...names.be_int16.map(name => [name, 16n] as const),
   ...names.be_int32.map(name => [name, 32n] as const),
   ...names.be_int64.map(name => [name, 64n] as const),
@@ -77,7 +80,7 @@ const bitsOfBe: ReadonlyMap<string, bigint> = new Map([
  */
 export const knownConfKeys: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
   fe_conf: new Set([...FE_CONF_KEYS, ...names.fe]),
-  be_conf: new Set([...bitsOfBe.keys(), ...names.be_numbers, ...names.be_truths, ...names.be_others]),
+  be_conf: new Set([...BE_INTEGER_BITS.keys(), ...names.be_numbers, ...names.be_truths, ...names.be_others]),
 };
 
 /** The names of session variables, except those that are also keys of a conf file. */
@@ -92,7 +95,7 @@ export type ConfValueKind = 'truth' | 'whole' | 'number' | 'memory';
 /** Keys of fe.conf that hold an hour of the day. Their defaults look like numbers, but the FE reads them as text. */
 const FE_TEXT_KEYS = new Set(['consistency_check_start_time', 'consistency_check_end_time']);
 
-const feKinds: readonly (readonly [ConfValueKind, RegExp])[] = [
+const FE_KINDS_BY_DEFAULT: readonly (readonly [ConfValueKind, RegExp])[] = [
   ['truth', /^(true|false)$/],
   ['whole', /^-?\d+$/],
   ['number', /^-?\d+(\.\d+)?$/],
@@ -109,15 +112,23 @@ const BE_KEYS_BY_TYPE = {
  * FE, and the types and names in config.h.
  */
 export function confValueKind(file: ConfFile, name: string): ConfValueKind | undefined {
-  if (file === 'fe_conf') {
-    const byDefault = FE_TEXT_KEYS.has(name) ? [] : feDefaultsOfAllSeries(name);
-    return byDefault.length === 0 ? undefined : feKinds.find(([, form]) => byDefault.every(one => form.test(one)))?.[0];
-  }
-  if (bitsOfBe.has(name)) return 'whole';
+  return file === 'fe_conf' ? feValueKind(name) : beValueKind(name);
+}
+
+function feValueKind(name: string): ConfValueKind | undefined {
+  const values = FE_TEXT_KEYS.has(name) ? [] : feDefaultsOfAllSeries(name);
+  if (values.length === 0) return undefined;
+
+  return FE_KINDS_BY_DEFAULT.find(([, pattern]) => values.every(value => pattern.test(value)))?.[0];
+}
+
+function beValueKind(name: string): ConfValueKind | undefined {
+  if (BE_INTEGER_BITS.has(name)) return 'whole';
   if (BE_KEYS_BY_TYPE.truths.has(name)) return 'truth';
   if (BE_KEYS_BY_TYPE.numbers.has(name))
     return /(?<!^starlet_.*)_(percent|num|count|bytes|port)$/.test(name) ? 'whole' : 'number';
   if (!BE_KEYS_BY_TYPE.others.has(name)) return undefined;
+
   if (/^(datacache|block_cache)_(disk|mem)_size$|^storage_page_cache_limit$/.test(name)) return 'memory';
   return /^(enable|disable|ignore)_|_enabled?$/.test(name) ? 'truth' : undefined;
 }
@@ -129,7 +140,8 @@ const FE_INT32_KEYS: ReadonlySet<string> = new Set(names.fe_int);
  * of 4.1 and 4.2 show.
  */
 export function maxConfInteger(file: ConfFile, name: string): bigint {
-  const bits = file === 'be_conf' ? (bitsOfBe.get(name) ?? 64n) : FE_INT32_KEYS.has(name) ? 32n : 64n;
+  const feBits = FE_INT32_KEYS.has(name) ? 32n : 64n;
+  const bits = file === 'be_conf' ? (BE_INTEGER_BITS.get(name) ?? 64n) : feBits;
   return 2n ** (bits - 1n) - 1n;
 }
 

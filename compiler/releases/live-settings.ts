@@ -7,7 +7,7 @@ import { seriesOf } from './release-table.ts';
  * 4.2, `CONF_m…` in config.h of 3.3 to 4.1). BE settings are listed with their defaults. A setting is listed only if
  * its type and default are the same in all patches of the series; any other needs a restart.
  */
-type Groups<Of> = Readonly<Record<string, Of>>;
+type Groups<Group> = Readonly<Record<string, Group>>;
 const fe: Groups<readonly string[]> = table.fe;
 const be: Groups<Readonly<Record<string, string>>> = table.be;
 
@@ -92,16 +92,22 @@ const mutableBySeries = {
   be: bySeries(be, Object.entries),
 };
 
-function bySeries<Of>(groups: Groups<Of>, entries: (of: Of) => (readonly [string, string])[]) {
-  const found = new Map<string, Map<string, string>>();
-  for (const [list, of] of Object.entries(groups)) {
-    for (const series of list.split(' ')) {
-      const there = found.get(series) ?? new Map<string, string>();
-      found.set(series, there);
-      for (const [name, byDefault] of entries(of)) there.set(name, byDefault);
+/** Unfolds groups whose key lists several series, such as `3.5 4.0`, into the settings of each series. */
+function bySeries<Group>(
+  groups: Groups<Group>,
+  settingsOf: (group: Group) => (readonly [name: string, byDefault: string])[],
+): Map<string, Map<string, string>> {
+  const settingsBySeries = new Map<string, Map<string, string>>();
+
+  for (const [seriesList, group] of Object.entries(groups)) {
+    for (const series of seriesList.split(' ')) {
+      const settings = settingsBySeries.get(series) ?? new Map<string, string>();
+      settingsBySeries.set(series, settings);
+      for (const [name, byDefault] of settingsOf(group)) settings.set(name, byDefault);
     }
   }
-  return found;
+
+  return settingsBySeries;
 }
 
 /**

@@ -172,7 +172,7 @@ export const isRelease = (text: string): boolean => /^\d+\.\d+\.\d+/.test(text);
 
 type Numbers = readonly [major: number, minor: number, patch: number, candidate: number];
 
-function numbers(release: string): Numbers {
+function releaseNumbers(release: string): Numbers {
   const [, major, minor, patch, candidate] = /^(\d+)\.(\d+)\.(\d+)(?:-rc(\d+))?/.exec(release) ?? [];
   // A release candidate is older than its release.
   return [Number(major), Number(minor), Number(patch), Number(candidate ?? Number.POSITIVE_INFINITY)];
@@ -181,10 +181,12 @@ function numbers(release: string): Numbers {
 /** Returns a number below 0 if `a` is older than `b`, above 0 if it is newer, and 0 if both are the same. */
 export function compareReleases(a: string, b: string): number {
   if (a === b) return 0;
-  const other = numbers(b);
-  for (const [at, number] of numbers(a).entries()) {
-    if (number !== other[at]) return number < (other[at] ?? 0) ? -1 : 1;
+
+  const numbersOfB = releaseNumbers(b);
+  for (const [index, number] of releaseNumbers(a).entries()) {
+    if (number !== numbersOfB[index]) return number < (numbersOfB[index] ?? 0) ? -1 : 1;
   }
+
   return 0;
 }
 

@@ -37,14 +37,15 @@ export const isOverruled = ({ consent }: VersionChangeObstacle, acceptedWarnings
  * @param kind a BE may go back further than an FE, because only FEs write metadata
  */
 export function directVersionChangeObstacle(kind: 'fe' | 'be', from: string, to: string): VersionChangeObstacle | null {
-  const up = compareReleases(from, to) < 0;
   if (!areNeighbours(seriesOf(from), seriesOf(to))) {
     return {
       why: 'StarRocks goes from one minor release to the next, and leaves none out',
       advice: firstStepAdvice(kind, from, to),
     };
   }
-  if (up) return startTooLow(from, to);
+
+  const isUpgrade = compareReleases(from, to) < 0;
+  if (isUpgrade) return unmetPrerequisite(from, to);
   return kind === 'be' ? null : metadataObstacle(from, to);
 }
 
@@ -91,8 +92,8 @@ function guessNextSeries(from: string, to: string): string {
   return staysInMajor ? nextMinor : `${nextMinor} (or of ${major + 1}.0, if StarRocks has no ${nextMinor})`;
 }
 
-const areNeighbours = (one: string, other: string): boolean =>
-  one === other || follows(one, other) || follows(other, one);
+const areNeighbours = (first: string, second: string): boolean =>
+  first === second || follows(first, second) || follows(second, first);
 
 /** Whether the series `later` comes right after `earlier`. */
 function follows(later: string, earlier: string): boolean {
@@ -106,15 +107,17 @@ function follows(later: string, earlier: string): boolean {
   return later === `${major}.${minor + 1}` || (mayBeLastOfMajor && later === `${major + 1}.0`);
 }
 
-function startTooLow(from: string, to: string): VersionChangeObstacle | null {
+function unmetPrerequisite(from: string, to: string): VersionChangeObstacle | null {
   if (seriesOf(from) === seriesOf(to)) return null;
-  const start = UPGRADE_PREREQUISITES.find(
-    one => one.targetSeries === seriesOf(to) && !isAtLeast(from, one.lowestRelease),
+
+  const unmet = UPGRADE_PREREQUISITES.find(
+    ({ targetSeries, lowestRelease }) => targetSeries === seriesOf(to) && !isAtLeast(from, lowestRelease),
   );
-  if (start === undefined) return null;
+  if (unmet === undefined) return null;
+
   return {
-    why: `StarRocks asks for ${start.lowestRelease} or a later release before ${start.targetSeries}`,
-    advice: `Write ${start.lowestRelease} or a later release of ${seriesOf(from)}, deploy, and continue from there.`,
+    why: `StarRocks asks for ${unmet.lowestRelease} or a later release before ${unmet.targetSeries}`,
+    advice: `Write ${unmet.lowestRelease} or a later release of ${seriesOf(from)}, deploy, and continue from there.`,
   };
 }
 
@@ -123,6 +126,7 @@ function manualDowngrade(from: string, to: string): VersionChangeObstacle | null
     ({ sinceSeries }) => isOfSeriesOrLater(from, sinceSeries) && !isOfSeriesOrLater(to, sinceSeries),
   );
   if (manual === undefined) return null;
+
   return { why: manual.why, advice: 'Follow StarRocks’ documentation of this downgrade by hand.' };
 }
 
@@ -156,6 +160,7 @@ function floorOf(from: string, to: string): DowngradeLimit | undefined {
 function belowFloor(from: string, to: string): VersionChangeObstacle | null {
   const floor = floorOf(from, to);
   if (floor === undefined || isAtLeast(to, floor.lowestRelease)) return null;
+
   return {
     why: `from ${floor.sinceRelease} on, metadata can be read by ${floor.lowestRelease} and later only`,
     advice: `Write ${floor.lowestRelease} or a later release of ${floor.targetSeries}.`,
@@ -168,6 +173,7 @@ function belowFloor(from: string, to: string): VersionChangeObstacle | null {
  */
 export function lowestDowngradeTarget(from: string, to: string): string | null {
   if (compareReleases(from, to) >= 0) return null;
+
   const floor = floorOf(to, from);
   return floor === undefined || isAtLeast(from, floor.lowestRelease) ? null : floor.lowestRelease;
 }
@@ -182,16 +188,17 @@ export function newerPatchOrEndOfLifeNotice(release: string): string[] {
 
   const series = findReleaseSeries(release);
   if (series === undefined) return [];
-  const newer = compareReleases(release, series.newestPatch) < 0;
+
+  const hasNewerPatch = compareReleases(release, series.newestPatch) < 0;
   if (series.maintained) {
-    return newer
-      ? [
-          `StarRocks ${series.newestPatch} (${series.newestPatchDate}) is the newest patch of ${series.name}; cluster.yaml says ${release}.`,
-        ]
-      : [];
+    if (!hasNewerPatch) return [];
+    return [
+      `StarRocks ${series.newestPatch} (${series.newestPatchDate}) is the newest patch of ${series.name}; cluster.yaml says ${release}.`,
+    ];
   }
+
   const next = RELEASE_SERIES[RELEASE_SERIES.indexOf(series) + 1]?.name;
-  const last = newer ? `its last patch is ${series.newestPatch}` : 'this is its last patch';
+  const last = hasNewerPatch ? `its last patch is ${series.newestPatch}` : 'this is its last patch';
   return [
     `StarRocks ${series.name} gets no more fixes (${last}, of ${series.newestPatchDate}); the next series is ${next}.`,
   ];

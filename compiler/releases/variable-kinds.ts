@@ -23,8 +23,13 @@ const KINDS_BY_DEFAULT: readonly (readonly [VariableKind, RegExp])[] = [
 ];
 
 /** Returns the kind of a variable's default. An unknown variable takes any text, because a newer release may have it. */
-export const variableKind = (name: string): VariableKind =>
-  KINDS_BY_TYPE.get(name) ?? KINDS_BY_DEFAULT.find(([, form]) => form.test(DEFAULTS.get(name) ?? ''))?.[0] ?? 'text';
+export function variableKind(name: string): VariableKind {
+  const kindByType = KINDS_BY_TYPE.get(name);
+  if (kindByType !== undefined) return kindByType;
+
+  const byDefault = DEFAULTS.get(name) ?? '';
+  return KINDS_BY_DEFAULT.find(([, pattern]) => pattern.test(byDefault))?.[0] ?? 'text';
+}
 
 /** Whether `default` is one of the words that a variable takes, as it is for `exec_mode`. */
 export const takesWordDefault = (name: string): boolean => DEFAULTS.get(name)?.toLowerCase() === 'default';

@@ -41,34 +41,41 @@ export interface FileDifference {
  */
 export function compareWithCompiled(
   compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, GeneratedFileOnDisk>,
+  onDisk: ReadonlyMap<string, GeneratedFileOnDisk>,
   written: ReadonlyMap<string, string | null>,
 ): FileDifference[] {
   const folders = new Set([...compiled.keys()].flatMap(foldersOf));
-  const all: FileDifference[] = [];
+  const differences: FileDifference[] = [];
+
   for (const [path, file] of compiled) {
-    const there = found.get(path);
-    const kind = there === undefined ? 'missing' : kindOfFile(file, there, written.get(path));
-    if (kind !== null) all.push({ path, kind });
+    const existing = onDisk.get(path);
+    const kind = existing === undefined ? 'missing' : kindOfDifference(file, existing, written.get(path));
+    if (kind !== null) differences.push({ path, kind });
   }
-  for (const path of found.keys()) {
+
+  for (const path of onDisk.keys()) {
     if (compiled.has(path) || isFileBrowserFile(path)) continue;
+
     const obstructs = folders.has(path) || foldersOf(path).some(folder => compiled.has(folder));
-    all.push({ path, kind: obstructs ? 'in the way' : written.has(path) ? 'dropped' : 'foreign' });
+    if (obstructs) differences.push({ path, kind: 'in the way' });
+    else differences.push({ path, kind: written.has(path) ? 'dropped' : 'foreign' });
   }
-  return all.sort((a, b) => (a.path < b.path ? -1 : 1));
+
+  return differences.sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
-function kindOfFile(
+/** @param writtenHash the file's hash after the last compile: null if unknown, undefined if it did not write the file */
+function kindOfDifference(
   file: EmittedFile,
-  found: GeneratedFileOnDisk,
-  written: string | null | undefined,
+  existing: GeneratedFileOnDisk,
+  writtenHash: string | null | undefined,
 ): FileDifference['kind'] | null {
   // The executable bit does not count: Windows has none, and a deploy takes the modes from cluster.json.
-  if (found.text === file.text) return null;
-  if (written === undefined) return 'in the way';
+  if (existing.text === file.text) return null;
+  if (writtenHash === undefined) return 'in the way';
+
   // cluster.json has hashes only for files under hosts/. So a manual edit of any other file is reported as `outdated`.
-  const asWritten = written === null || (found.text !== null && sha256(found.text) === written);
+  const asWritten = writtenHash === null || (existing.text !== null && sha256(existing.text) === writtenHash);
   return asWritten ? 'outdated' : 'edited';
 }
 
@@ -86,27 +93,28 @@ function foldersOf(path: string): string[] {
 export function filesOfLastCompile(previous: string | null): ReadonlyMap<string, string | null> {
   const files = new Map<string, string | null>();
   if (previous === null) return files;
-  for (const path of [
+
+  const unhashedPaths = [
     'cluster.json',
     DIGESTS_FILE,
     'README.md',
     ...Object.values(MONITORING_PATHS),
     ...GIT_FILES.keys(),
-  ])
-    files.set(path, null);
+  ];
+  for (const path of unhashedPaths) files.set(path, null);
+
   for (const host of jsonArrayField(parseJson(previous), 'hosts')) {
     for (const file of jsonArrayField(host, 'files')) {
+      const folder = generatedHostFolderPath(String(jsonField(host, 'address')));
       const digest = jsonField(file, 'sha256');
-      files.set(
-        `${generatedHostFolderPath(String(jsonField(host, 'address')))}/${jsonField(file, 'path')}`,
-        typeof digest === 'string' ? digest : null,
-      );
+      files.set(`${folder}/${jsonField(file, 'path')}`, typeof digest === 'string' ? digest : null);
     }
   }
+
   return files;
 }
 
-const sentences: Readonly<Record<FileDifference['kind'], string>> = {
+const DIFFERENCE_TEXTS: Readonly<Record<FileDifference['kind'], string>> = {
   missing: 'is missing',
   edited: 'was edited by hand',
   outdated: 'does not match the cluster file',
@@ -119,68 +127,69 @@ const sentences: Readonly<Record<FileDifference['kind'], string>> = {
 export function renderStaleFiles(
   differences: readonly FileDifference[],
   compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, GeneratedFileOnDisk>,
-  name: { readonly outFolder: string; readonly clusterYamlPath: string },
+  onDisk: ReadonlyMap<string, GeneratedFileOnDisk>,
+  paths: { readonly outFolder: string; readonly clusterYamlPath: string },
 ): string {
   const blocks = differences.map(difference => {
-    const path = replaceControlCharacters(`${name.outFolder}/${difference.path}`);
-    return `${path} ${sentences[difference.kind]}\n${unifiedDiff(path, difference, compiled, found)}`;
+    const path = replaceControlCharacters(`${paths.outFolder}/${difference.path}`);
+    const diff = unifiedDiff(path, onDisk.get(difference.path), compiled.get(difference.path));
+    return `${path} ${DIFFERENCE_TEXTS[difference.kind]}\n${diff}`;
   });
-  return `${blocks.join('')}\n${advice(differences, name)}\n`;
+  return `${blocks.join('')}\n${staleFolderAdvice(differences, paths)}\n`;
 }
 
-function unifiedDiff(
-  path: string,
-  { path: key }: FileDifference,
-  compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, GeneratedFileOnDisk>,
-): string {
-  const fresh = compiled.get(key);
-  const there = found.get(key);
-  if (fresh === undefined || there === undefined || there.text === null) return '';
-  const text = createTwoFilesPatch(`${path} (now)`, `${path} (compiled)`, there.text, fresh.text, '', '', {
+function unifiedDiff(path: string, old: GeneratedFileOnDisk | undefined, fresh: EmittedFile | undefined): string {
+  if (fresh === undefined || old === undefined || old.text === null) return '';
+
+  const text = createTwoFilesPatch(`${path} (now)`, `${path} (compiled)`, old.text, fresh.text, '', '', {
     headerOptions: FILE_HEADERS_ONLY,
   });
   // An edited file can hold control characters, and they must not move the cursor of the terminal.
   return text.split('\n').map(replaceControlCharacters).join('\n');
 }
 
-function advice(
+function staleFolderAdvice(
   differences: readonly FileDifference[],
   { outFolder, clusterYamlPath }: { outFolder: string; clusterYamlPath: string },
 ): string {
   const has = (...kinds: FileDifference['kind'][]) => differences.some(({ kind }) => kinds.includes(kind));
-  return [
-    `${outFolder} is stale: ${plural(differences.length, 'file')}.`,
-    ...(has('missing', 'edited', 'outdated', 'dropped')
-      ? [`Run ${quoteCommand('compile')} and commit the result: it writes every file again from ${clusterYamlPath}.`]
-      : []),
-    ...(has('edited')
-      ? [`Make manual edits in ${clusterYamlPath} instead: the compiler overwrites files in ${outFolder}.`]
-      : []),
-    ...(has('foreign', 'in the way') ? [`Move files that the compiler did not write out of ${outFolder}.`] : []),
-  ].join('\n');
+
+  const lines = [`${outFolder} is stale: ${plural(differences.length, 'file')}.`];
+  if (has('missing', 'edited', 'outdated', 'dropped'))
+    lines.push(
+      `Run ${quoteCommand('compile')} and commit the result: it writes every file again from ${clusterYamlPath}.`,
+    );
+  if (has('edited'))
+    lines.push(`Make manual edits in ${clusterYamlPath} instead: the compiler overwrites files in ${outFolder}.`);
+  if (has('foreign', 'in the way')) lines.push(`Move files that the compiler did not write out of ${outFolder}.`);
+  return lines.join('\n');
 }
 
 /** The most changed files that the output lists. It only counts the rest. */
 const MAX_LISTED_LINES = 20;
 
+/** All other kinds have the sign `~`. */
+const SIGNS: Readonly<Partial<Record<FileDifference['kind'], string>>> = { missing: '+', dropped: '-' };
+
 /**
  * Renders the output of a compile: every change, with a single line for a new or removed machine, or for monitoring.
  */
 export function renderWrittenFiles(differences: readonly FileDifference[], out: string): string {
-  const lines = new Map<string, number>();
+  const fileCountsByLine = new Map<string, number>();
   for (const { path, kind } of differences) {
     const folder = /^(hosts\/[^/]+|monitoring)\//.exec(path)?.[0];
-    const sign = kind === 'missing' ? '+' : kind === 'dropped' ? '-' : '~';
-    const key = `  ${sign} ${replaceControlCharacters(folder !== undefined && sign !== '~' ? folder : path)}`;
-    lines.set(key, (lines.get(key) ?? 0) + 1);
+    const sign = SIGNS[kind] ?? '~';
+    const shownPath = folder !== undefined && sign !== '~' ? folder : path;
+    const line = `  ${sign} ${replaceControlCharacters(shownPath)}`;
+    fileCountsByLine.set(line, (fileCountsByLine.get(line) ?? 0) + 1);
   }
-  const all = [...lines].map(([line, files]) => (line.endsWith('/') ? `${line} (${plural(files, 'file')})` : line));
-  const rest = all.length - MAX_LISTED_LINES;
-  return [`${out}:`, ...all.slice(0, MAX_LISTED_LINES), ...(rest > 0 ? [`  and ${rest} more`] : [])]
-    .map(line => `${line}\n`)
-    .join('');
+
+  const changes = [...fileCountsByLine].map(([line, count]) =>
+    line.endsWith('/') ? `${line} (${plural(count, 'file')})` : line,
+  );
+  const lines = [`${out}:`, ...changes.slice(0, MAX_LISTED_LINES)];
+  if (changes.length > MAX_LISTED_LINES) lines.push(`  and ${changes.length - MAX_LISTED_LINES} more`);
+  return lines.map(line => `${line}\n`).join('');
 }
 
 /** Returns a patch that makes the folder current with `git apply`, or '' if all files of the compiler are current. */
@@ -188,11 +197,11 @@ export function gitPatch(
   folder: string,
   differences: readonly FileDifference[],
   compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, GeneratedFileOnDisk>,
+  onDisk: ReadonlyMap<string, GeneratedFileOnDisk>,
 ): string {
   return differences
     .filter(({ kind }) => kind !== 'foreign' && kind !== 'in the way')
-    .map(({ path }) => filePatch(`${folder}/${path}`, found.get(path), compiled.get(path)))
+    .map(({ path }) => filePatch(`${folder}/${path}`, onDisk.get(path), compiled.get(path)))
     .join('');
 }
 
@@ -204,8 +213,11 @@ function filePatch(path: string, old: GeneratedFileOnDisk | undefined, fresh: Em
   if (old !== undefined && fresh === undefined) head.push(`deleted file mode ${gitMode(old)}`);
   if (old !== undefined && fresh !== undefined && old.mode !== fresh.mode)
     head.push(`old mode ${gitMode(old)}`, `new mode ${gitMode(fresh)}`);
-  const [before, after] = [old?.text ?? '', fresh?.text ?? ''];
+
+  const before = old?.text ?? '';
+  const after = fresh?.text ?? '';
   if (before === after) return `${head.join('\n')}\n`;
+
   const from = old === undefined ? '/dev/null' : `a/${path}`;
   const to = fresh === undefined ? '/dev/null' : `b/${path}`;
   const hunks = createTwoFilesPatch(from, to, before, after, '', '', { headerOptions: OMIT_HEADERS });
