@@ -20,14 +20,14 @@ export type SimulatedFault =
   | { readonly kind: 'metadata-lost'; readonly host: string }
   /** The disk of the FE's metadata is full. The FE ends, and cannot start until somebody frees space. */
   | { readonly kind: 'disk-full'; readonly host: string }
-  /** The same, but the FE has not noticed: it runs on and answers. */
+  /** The disk of the FE's metadata is full, but the FE has not noticed: it runs on and answers. */
   | { readonly kind: 'disk-full-unnoticed'; readonly host: string }
   /** The leader temporarily gets no heartbeats from this node, although the node answers everybody else. */
   | { readonly kind: 'unheard'; readonly host: string; readonly port: number };
 
 /**
- * A state in the simulation: `world` is what the planner observes, and `downMachinesByAddress` is the real state of the machines that
- * are down, which the planner cannot see.
+ * A state in the simulation: `world` is what the planner observes, and `downMachinesByAddress` is the real state of the
+ * machines that are down, which the planner cannot see.
  */
 export interface SimulatedClusterState {
   readonly world: World;
@@ -57,34 +57,40 @@ export function describeFault(fault: SimulatedFault): string {
 
 /** Returns every fault that can happen in this world. */
 export function possibleFaults({ world }: SimulatedClusterState): SimulatedFault[] {
-  const machines = Object.entries(world.hosts).flatMap(([host, answer]): SimulatedFault[] => {
-    if (!answer.known) return [];
-    const running = answer.value.containers.filter(one => one.state === 'running').map(one => one.service);
-    return [
-      ...running.map((service): SimulatedFault => ({ kind: 'crash', host, service })),
-      ...(running.length > 0 ? [{ kind: 'host-down', host } as const] : []),
-      ...(answer.value.fe.metadata === 'whole' ? [{ kind: 'metadata-lost', host } as const] : []),
-      ...(running.includes('starrocks-fe')
-        ? (['disk-full', 'disk-full-unnoticed'] as const).map(kind => ({ kind, host }))
-        : []),
-    ];
-  });
-  const silent = ({ host }: FrontendRow): boolean => {
+  const machineFaults = Object.entries(world.hosts).flatMap(([host, answer]) =>
+    answer.known ? faultsOfMachine(host, answer.value) : [],
+  );
+  if (!world.cluster.known) return machineFaults;
+
+  const { frontends, backends } = world.cluster.value;
+  const isSilent = ({ host }: FrontendRow): boolean => {
     const answer = world.node_answers[nodeKey(host, 'starrocks-fe')];
     return answer?.known === true && !answer.value;
   };
-  if (!world.cluster.known) return machines;
-  const { frontends, backends } = world.cluster.value;
-  const followers = frontends.filter(row => row.role === 'FOLLOWER' && row.alive && row.join && !silent(row));
-  const beats = [
+  const electableFollowers = frontends.filter(
+    row => row.role === 'FOLLOWER' && row.alive && row.join && !isSilent(row),
+  );
+  const heardNodes = [
     ...frontends.filter(row => row.role !== 'LEADER').map(row => ({ ...row, port: row.edit_log_port })),
     ...backends.map(row => ({ ...row, port: row.heartbeat_port })),
   ].filter(row => row.alive && row.last_heartbeat !== null);
+
   return [
-    ...machines,
-    ...followers.map((row): SimulatedFault => ({ kind: 'leader-moves', host: row.host })),
-    ...beats.map(({ host, port }): SimulatedFault => ({ kind: 'unheard', host, port })),
+    ...machineFaults,
+    ...electableFollowers.map((row): SimulatedFault => ({ kind: 'leader-moves', host: row.host })),
+    ...heardNodes.map(({ host, port }): SimulatedFault => ({ kind: 'unheard', host, port })),
   ];
+}
+
+function faultsOfMachine(host: string, { containers, fe }: ObservedMachine): SimulatedFault[] {
+  const runningServices = containers.filter(({ state }) => state === 'running').map(({ service }) => service);
+
+  const faults = runningServices.map((service): SimulatedFault => ({ kind: 'crash', host, service }));
+  if (runningServices.length > 0) faults.push({ kind: 'host-down', host });
+  if (fe.metadata === 'whole') faults.push({ kind: 'metadata-lost', host });
+  if (runningServices.includes('starrocks-fe'))
+    faults.push({ kind: 'disk-full', host }, { kind: 'disk-full-unnoticed', host });
+  return faults;
 }
 
 export function injectFault(
@@ -94,26 +100,29 @@ export function injectFault(
 ): SimulatedClusterState {
   switch (fault.kind) {
     case 'crash':
-      return { ...truth, world: worldAfterHeartbeats(desired, exited(truth.world, fault.host, fault.service)) };
+      return {
+        ...truth,
+        world: worldAfterHeartbeats(desired, withCrashedNode(truth.world, fault.host, fault.service)),
+      };
     case 'host-down':
-      return hostDown(fault.host, desired, truth);
+      return withMachineDown(fault.host, desired, truth);
     case 'leader-moves':
       return { ...truth, world: withNewLeader(truth.world, fault.host) };
     case 'metadata-lost': {
-      const world = exited(truth.world, fault.host, 'starrocks-fe');
+      const world = withCrashedNode(truth.world, fault.host, 'starrocks-fe');
       const wiped = updateMachine(world, fault.host, machine =>
         updateFeData(machine, ({ recovery: _, ...fe }) => ({ ...fe, metadata: 'empty', cluster_id: null })),
       );
       return { ...truth, world: worldAfterHeartbeats(desired, wiped) };
     }
     case 'disk-full': {
-      const world = exited(withoutRoom(truth.world, desired, fault.host), fault.host, 'starrocks-fe');
+      const world = withCrashedNode(withFullMetadataDisk(truth.world, desired, fault.host), fault.host, 'starrocks-fe');
       return { ...truth, world: worldAfterHeartbeats(desired, world) };
     }
     case 'disk-full-unnoticed':
-      return { ...truth, world: withoutRoom(truth.world, desired, fault.host) };
+      return { ...truth, world: withFullMetadataDisk(truth.world, desired, fault.host) };
     case 'unheard':
-      return { ...truth, world: withoutBeats(truth.world, fault) };
+      return { ...truth, world: withMissedHeartbeats(truth.world, fault) };
   }
 }
 
@@ -131,50 +140,56 @@ export function recoverMachines(
   };
 }
 
-const exited = (world: World, host: string, service: string): World =>
+const withCrashedNode = (world: World, host: string, service: string): World =>
   updateMachine(world, host, machine => withStoppedContainer(machine, service));
 
-function hostDown(
+function withMachineDown(
   host: string,
   desired: ClusterJson,
   { world, downMachinesByAddress }: SimulatedClusterState,
 ): SimulatedClusterState {
   const answer = world.hosts[host];
   if (answer?.known !== true) return { world, downMachinesByAddress };
+
   // The leader's rows must show the nodes dead, so their processes end before the machine becomes unreachable.
-  let gone = world;
-  for (const { service } of answer.value.containers) gone = exited(gone, host, service);
-  const settled = worldAfterHeartbeats(desired, gone);
-  const silent = Object.keys(settled.node_answers).filter(key => key.startsWith(`${host}/`));
-  const answers = Object.fromEntries(silent.map(key => [key, unknownWithReason('its machine does not answer')]));
+  let stopped = world;
+  for (const { service } of answer.value.containers) stopped = withCrashedNode(stopped, host, service);
+  const settled = worldAfterHeartbeats(desired, stopped);
+
+  const silentKeys = Object.keys(settled.node_answers).filter(key => key.startsWith(`${host}/`));
+  const answers = Object.fromEntries(silentKeys.map(key => [key, unknownWithReason('its machine does not answer')]));
   const hosts = { ...settled.hosts, [host]: unknownWithReason('it does not answer') };
+
   return {
     world: { ...settled, hosts, node_answers: { ...settled.node_answers, ...answers } },
     downMachinesByAddress: { ...downMachinesByAddress, [host]: answer.value },
   };
 }
 
-function withoutRoom(world: World, desired: ClusterJson, host: string): World {
-  const fe = desired.hosts.find(one => one.address === host)?.fe;
+function withFullMetadataDisk(world: World, desired: ClusterJson, host: string): World {
+  const fe = desired.hosts.find(({ address }) => address === host)?.fe;
   const folders = fe?.folders.filter(folder => folder.use === 'meta') ?? [];
-  const full = folders.map(folder => ({
+  const fullDisks = folders.map(folder => ({
     path: folder.host,
     free_bytes: 0,
     total_bytes: 1,
     access: 'writable' as const,
   }));
-  return updateMachine(world, host, machine => ({ ...machine, disks: full }));
+
+  return updateMachine(world, host, machine => ({ ...machine, disks: fullDisks }));
 }
 
 /**
  * Heartbeat times for the fault `unheard`: the first is so much older than the second that its node counts as missing
  * heartbeats. `worldAfterHeartbeats` replaces both.
  */
-const [LAST_BEAT, OTHERS_BEAT] = ['2026-01-01 00:00:00', '2026-01-01 00:01:00'];
+const LAST_BEAT = '2026-01-01 00:00:00';
+const OTHERS_BEAT = '2026-01-01 00:01:00';
 
 /** Whether the leader misses heartbeats of a node that is alive. In the simulation, this fault is always temporary. */
 export function anyNodeMissesHeartbeats({ world: { cluster } }: SimulatedClusterState): boolean {
   if (!cluster.known) return false;
+
   const { frontends, backends } = cluster.value;
   return [frontends, backends].some(rows => {
     const newest = newestHeartbeat(rows);
@@ -182,14 +197,16 @@ export function anyNodeMissesHeartbeats({ world: { cluster } }: SimulatedCluster
   });
 }
 
-function withoutBeats(world: World, { host, port }: Extract<SimulatedFault, { kind: 'unheard' }>): World {
+function withMissedHeartbeats(world: World, { host, port }: Extract<SimulatedFault, { kind: 'unheard' }>): World {
   if (!world.cluster.known) return world;
+
   const rows = world.cluster.value;
-  const heard = <Row extends FrontendRow | BackendRow>(row: Row, at: number): Row =>
+  const withHeartbeat = <Row extends FrontendRow | BackendRow>(row: Row, rowPort: number): Row =>
     row.last_heartbeat === null
       ? row
-      : { ...row, last_heartbeat: row.host === host && at === port ? LAST_BEAT : OTHERS_BEAT };
-  const frontends = rows.frontends.map(row => heard(row, row.edit_log_port));
-  const backends = rows.backends.map(row => heard(row, row.heartbeat_port));
+      : { ...row, last_heartbeat: row.host === host && rowPort === port ? LAST_BEAT : OTHERS_BEAT };
+
+  const frontends = rows.frontends.map(row => withHeartbeat(row, row.edit_log_port));
+  const backends = rows.backends.map(row => withHeartbeat(row, row.heartbeat_port));
   return { ...world, cluster: knownValue({ ...rows, frontends, backends }) };
 }

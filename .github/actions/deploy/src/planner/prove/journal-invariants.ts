@@ -15,12 +15,13 @@ export function skippedEntryViolations(world: World, operation: Operation): stri
   const hasDefinitionAlready = machine.containers.some(({ digest }) => digest === operation.digest);
   // A new container replaces one that has crashed in two steps, between which there is none.
   const hasCrashed = machine.containers.every(
-    one => one.service !== operation.service || one.restarts >= MANY_RESTARTS,
+    container => container.service !== operation.service || container.restarts >= MANY_RESTARTS,
   );
   const isCorrected =
     change.skips_more &&
     hasCrashed &&
     !isNodeResponding(world.node_answers, nodeKey(operation.host, operation.service));
+
   const losesSetting = Object.keys(change.removed_values).length > 0 && !hasDefinitionAlready && !isCorrected;
   return losesSetting && machine.fe.image_journal_id === change.image_journal_id
     ? ['an FE stops skipping journal entries that no image has replaced']

@@ -27,7 +27,7 @@ export function metadataViolations(desired: ClusterJson, world: World, operation
 
   const exposed = newlyExposedFrontends(desired, world, operation);
   return [
-    ...unloadableStart(desired, world, operation),
+    ...unloadableStartViolations(desired, world, operation),
     ...(exposed.length > 0 ? [`a newer FE may write an image whenever ${exposed.join(' or ')} leads`] : []),
   ];
 }
@@ -72,7 +72,7 @@ function exposedFrontends(world: World, when: 'now' | 'ever'): string[] {
   const isExposed = (row: FrontendRow): boolean => {
     const [release] = releaseIn(row);
     if (release === undefined || !isAtLeast(release, FIRST_RELEASE_BY_FEATURE.followerWritesImage)) return false;
-    if (livingReleases.every(other => isAtLeast(release, other))) return false;
+    if (livingReleases.every(livingRelease => isAtLeast(release, livingRelease))) return false;
 
     const machine = findReachedMachine(world.hosts, row.host);
     const isGuardedNow = world.leader_writes_images_by_fe?.[row.host] === true;
@@ -84,16 +84,17 @@ function exposedFrontends(world: World, when: 'now' | 'ever'): string[] {
 }
 
 /** Reports a new FE container, or the restart of a working one, whose release cannot load the cluster's metadata. */
-function unloadableStart(desired: ClusterJson, world: World, operation: Operation): string[] {
+function unloadableStartViolations(desired: ClusterJson, world: World, operation: Operation): string[] {
   if (operation.kind !== 'activate' && operation.kind !== 'restart') return [];
 
   const key = nodeKey(operation.host, 'starrocks-fe');
   const row = rowsOf(world).find(({ host }) => host === operation.host);
   const works = findNodeContainer(world.hosts, key)?.state === 'running' && isNodeResponding(world.node_answers, key);
-  const [reader] = operation.kind === 'activate' ? [desired.version] : row !== undefined && works ? releaseIn(row) : [];
+  const runningReleases = row !== undefined && works ? releaseIn(row) : [];
+  const [reader] = operation.kind === 'activate' ? [desired.version] : runningReleases;
   if (reader === undefined) return [];
 
-  const leaderReleases = rowsOf(world).flatMap(other => (other.role === 'LEADER' ? releaseIn(other) : []));
+  const leaderReleases = rowsOf(world).flatMap(frontend => (frontend.role === 'LEADER' ? releaseIn(frontend) : []));
   const writers: string[] = [...Object.values(world.simulated_writers ?? {}), ...leaderReleases];
   const writer = writers.find(release => !canLoad(reader, release));
   return writer === undefined ? [] : [`an FE of ${reader} starts, and cannot load what ${writer} has written`];

@@ -63,32 +63,37 @@ export function provePlan(
     // Even a command that ends the service must lose no write.
     return { coverageText: null, problem: checkWithoutFaults(waves, leaderLosesMajority) };
   }
-  const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
-  if (nodes > MOST_NODES) {
-    const coverageText = `no step can cost data; ${nodes} nodes are too many to try each failure between the steps`;
+
+  const nodeCount = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
+  if (nodeCount > MOST_NODES) {
+    const coverageText = `no step can cost data; ${nodeCount} nodes are too many to try each failure between the steps`;
     return {
       coverageText,
       problem: checkWithoutFaults(waves, (truth, steps) => invariantViolations(desired, truth, steps)),
     };
   }
+
   const { checkedStates, exhaustive, counterexample } = exploreStates(desired, world, request, {
     maxFaults: 1,
     maxStates: MOST_STATES,
     safetyOnly: true,
   });
-  const coverageText = `no step can cost data, even after a failure${exhaustive ? '' : ` (the first ${checkedStates} cases were tried)`}`;
+
+  const limitNote = exhaustive ? '' : ` (the first ${checkedStates} cases were tried)`;
+  const coverageText = `no step can cost data, even after a failure${limitNote}`;
   return { coverageText, problem: counterexample === null ? null : unsafePlan(counterexample) };
 }
 
 /** Checks only the plan itself, without faults. */
 function checkWithoutFaults(
   waves: Plan['waves'],
-  violations: (truth: SimulatedClusterState, steps: readonly Step[]) => readonly string[],
+  findViolations: (truth: SimulatedClusterState, steps: readonly Step[]) => readonly string[],
 ): Problem | null {
   for (const { title, steps, worldBefore } of waves) {
-    const [wrong] = violations({ world: worldBefore, downMachinesByAddress: {} }, steps);
-    if (wrong !== undefined) return unsafePlan([title, wrong]);
+    const [violation] = findViolations({ world: worldBefore, downMachinesByAddress: {} }, steps);
+    if (violation !== undefined) return unsafePlan([title, violation]);
   }
+
   return null;
 }
 
@@ -98,7 +103,7 @@ const unsafePlan = (story: readonly string[]): Problem => ({
   step: 'prove',
   message: `The plan was not run, because it is unsafe: ${story.at(-1)}.`,
   hint: 'This is a bug in this tool: report it with these lines. No machine was changed.',
-  detail: story.map((line, at) => `${at + 1}. ${line}`),
+  detail: story.map((line, index) => `${index + 1}. ${line}`),
 });
 
 export interface StateSearchResult {
@@ -144,52 +149,69 @@ export function exploreStates(
   request: RunRequest,
   bounds: StateSearchLimits,
 ): StateSearchResult {
-  const start: SearchState = {
-    world,
-    downMachinesByAddress: {},
-    progress: initialRunProgress(world),
-    faultCount: bounds.maxFaults,
-    needsPerson:
-      decideNext(buildView({ desired, world, request, progress: initialRunProgress(world) })).kind === 'blocked',
-    origin: null,
-  };
-  const first = { ...start, stateKey: keyOf(desired, start) };
-  const seen = new Set([first.stateKey]);
-  const queue: KeyedState[] = [first];
-  const path = new Map<string, string>();
-  const failed = (state: SearchState, decision: PlannerDecision, wrong: string): StateSearchResult => ({
+  const start = initialSearchState(desired, world, request, bounds);
+  const seenKeys = new Set([start.stateKey]);
+  const queue: KeyedState[] = [start];
+  const nextKeyWithoutFault = new Map<string, string>();
+  let exhaustive = true;
+
+  const failure = (state: SearchState, decision: PlannerDecision, violation: string): StateSearchResult => ({
     checkedStates: queue.length,
     exhaustive: false,
-    counterexample: counterexample(state, decision, wrong),
+    counterexample: counterexample(state, decision, violation),
   });
-  let exhaustive = true;
-  for (let at = 0; at < queue.length; at += 1) {
-    const state = queue[at] as KeyedState;
+
+  // The queue grows during the loop.
+  for (const state of queue) {
     const decision = decideNext(buildView({ desired, world: state.world, request, progress: state.progress }));
-    const wrong =
-      decision.kind === 'wave' || bounds.safetyOnly !== true
-        ? violationOfDecision(desired, state, decision, request)
-        : null;
-    if (wrong !== null) return failed(state, decision, wrong);
-    const after = successors(desired, state, decision);
-    for (const following of [...after, ...statesAfterFaults(desired, state)]) {
-      const key = keyOf(desired, following);
-      if (following === after[0] && key !== state.stateKey) path.set(state.stateKey, key);
-      else if (following === after[0] && decision.kind === 'wave') return failed(state, decision, STEP_WITHOUT_EFFECT);
-      if (seen.has(key)) continue;
+    const isJudged = decision.kind === 'wave' || bounds.safetyOnly !== true;
+    const violation = isJudged ? violationOfDecision(desired, state, decision, request) : null;
+    if (violation !== null) return failure(state, decision, violation);
+
+    const nextStates = successors(desired, state, decision);
+    for (const nextState of [...nextStates, ...statesAfterFaults(desired, state)]) {
+      const key = keyOf(desired, nextState);
+      const isWithoutFault = nextState === nextStates[0];
+      if (isWithoutFault && key !== state.stateKey) nextKeyWithoutFault.set(state.stateKey, key);
+      else if (isWithoutFault && decision.kind === 'wave') return failure(state, decision, STEP_WITHOUT_EFFECT);
+
+      if (seenKeys.has(key)) continue;
       if (queue.length >= bounds.maxStates) {
         exhaustive = false;
         break;
       }
-      seen.add(key);
-      queue.push({ ...following, stateKey: key });
+      seenKeys.add(key);
+      queue.push({ ...nextState, stateKey: key });
     }
   }
-  if (bounds.safetyOnly === true) return { checkedStates: queue.length, exhaustive, counterexample: null };
-  const circle = statesInCycles(path);
-  const caught = queue.find(({ stateKey }) => circle.has(stateKey));
-  const story = caught === undefined ? null : [...eventsLeadingTo(caught), 'from there it goes round in circles'];
-  return { checkedStates: queue.length, exhaustive, counterexample: story };
+
+  const loop = bounds.safetyOnly === true ? null : eventsLeadingToLoop(queue, nextKeyWithoutFault);
+  return { checkedStates: queue.length, exhaustive, counterexample: loop };
+}
+
+function initialSearchState(
+  desired: ClusterJson,
+  world: World,
+  request: RunRequest,
+  { maxFaults }: StateSearchLimits,
+): KeyedState {
+  const firstDecision = decideNext(buildView({ desired, world, request, progress: initialRunProgress(world) }));
+  const state: SearchState = {
+    world,
+    downMachinesByAddress: {},
+    progress: initialRunProgress(world),
+    faultCount: maxFaults,
+    needsPerson: firstDecision.kind === 'blocked',
+    origin: null,
+  };
+  return { ...state, stateKey: keyOf(desired, state) };
+}
+
+/** Returns the shortest way to a state from which a run without faults never ends; null if there is none. */
+function eventsLeadingToLoop(states: readonly KeyedState[], nextKeys: ReadonlyMap<string, string>): string[] | null {
+  const loopingKeys = statesInCycles(nextKeys);
+  const loopingState = states.find(({ stateKey }) => loopingKeys.has(stateKey));
+  return loopingState === undefined ? null : [...eventsLeadingTo(loopingState), 'from there it goes round in circles'];
 }
 
 /**
@@ -199,24 +221,43 @@ export function exploreStates(
 const STEP_WITHOUT_EFFECT = 'the simulation sees no effect of a step, so it cannot judge the steps after it';
 
 /** States that a run without faults reaches again and again. */
-function statesInCycles(path: ReadonlyMap<string, string>): Set<string> {
-  const ends = new Set<string>();
-  const circle = new Set<string>();
-  for (const begin of path.keys()) {
+function statesInCycles(nextKeys: ReadonlyMap<string, string>): Set<string> {
+  const endingKeys = new Set<string>();
+  const loopingKeys = new Set<string>();
+
+  for (const startKey of nextKeys.keys()) {
     const walked = new Set<string>();
-    let at: string | undefined = begin;
-    while (at !== undefined && !ends.has(at) && !circle.has(at) && !walked.has(at)) {
-      walked.add(at);
-      at = path.get(at);
+    let key: string | undefined = startKey;
+    while (key !== undefined && !endingKeys.has(key) && !loopingKeys.has(key) && !walked.has(key)) {
+      walked.add(key);
+      key = nextKeys.get(key);
     }
-    const loops = at !== undefined && (walked.has(at) || circle.has(at));
-    for (const key of walked) (loops ? circle : ends).add(key);
+
+    const loops = key !== undefined && (walked.has(key) || loopingKeys.has(key));
+    for (const walkedKey of walked) (loops ? loopingKeys : endingKeys).add(walkedKey);
   }
-  return circle;
+
+  return loopingKeys;
 }
 
-const keyOf = (desired: ClusterJson, state: SearchState): string =>
-  `${stateKey(desired, state)}|${Object.keys(state.progress.started_nodes).sort()}|${JSON.stringify(state.progress.images_before_checkpoint)}|${state.progress.hosts_prepared_for_reboot}|${state.progress.tried_setting_assignments}|${loadsKey(state.world, state.progress)}|${state.faultCount}|${state.needsPerson}`;
+function keyOf(desired: ClusterJson, state: SearchState): string {
+  const { progress } = state;
+  return [
+    stateKey(desired, state),
+    Object.keys(progress.started_nodes).sort(),
+    JSON.stringify(progress.images_before_checkpoint),
+    progress.hosts_prepared_for_reboot,
+    progress.tried_setting_assignments,
+    loadsKey(state.world, progress),
+    state.faultCount,
+    state.needsPerson,
+  ]
+    .map(String)
+    .join('|');
+}
+
+const hasMachinesDown = ({ downMachinesByAddress }: SearchState): boolean =>
+  Object.keys(downMachinesByAddress).length > 0;
 
 function violationOfDecision(
   desired: ClusterJson,
@@ -224,20 +265,19 @@ function violationOfDecision(
   decision: PlannerDecision,
   request: RunRequest,
 ): string | null {
+  const isBroken = state.needsPerson || hasMachinesDown(state);
+
   switch (decision.kind) {
     case 'wave':
       return invariantViolations(desired, state, decision.steps)[0] ?? null;
     case 'blocked':
-      return state.needsPerson || Object.keys(state.downMachinesByAddress).length > 0
+      return isBroken
         ? null
-        : `it gives up though nothing is broken: ${decision.problems.map(one => one.message).join(' ')}`;
-    case 'wait':
-      return waitChangesNothing(desired, state) &&
-        decision.may_take_days !== true &&
-        !state.needsPerson &&
-        Object.keys(state.downMachinesByAddress).length === 0
-        ? `it waits forever: ${decision.reason}`
-        : null;
+        : `it gives up though nothing is broken: ${decision.problems.map(({ message }) => message).join(' ')}`;
+    case 'wait': {
+      const isEndless = waitChangesNothing(desired, state) && decision.may_take_days !== true && !isBroken;
+      return isEndless ? `it waits forever: ${decision.reason}` : null;
+    }
     case 'done':
       // After a fault that only a person can fix, the run may end with postponed changes.
       return state.needsPerson && decision.postponed !== undefined ? null : leftUndone(desired, state, request);
@@ -248,53 +288,60 @@ const waitChangesNothing = (desired: ClusterJson, { world }: SearchState): boole
   stateKey(desired, { world, downMachinesByAddress: {} }) ===
   stateKey(desired, { world: worldAfterWait(desired, world), downMachinesByAddress: {} });
 
-const READMITS: ReadonlySet<RunRequest['intent']> = new Set(['converge', 'restart', 'reboot']);
+/** The commands that take the entries of earlier runs off the blacklists. */
+const READMITTING_INTENTS: ReadonlySet<RunRequest['intent']> = new Set(['converge', 'restart', 'reboot']);
 
 /** Returns what a run has left undone although the planner says `done`; null if everything is as requested. */
-function leftUndone(
+function leftUndone(desired: ClusterJson, state: SearchState, request: RunRequest): string | null {
+  if (hasMachinesDown(state)) return null;
+
+  const readmitsAll = request.hosts === null && request.service === null && READMITTING_INTENTS.has(request.intent);
+  const blacklistedKey = readmitsAll ? nodeLeftBlacklisted(desired, state.world) : null;
+  if (blacklistedKey !== null) return `it says that it is done, and ${blacklistedKey} is still blacklisted`;
+
+  if (request.intent === 'reboot') return leftUndoneByReboot(desired, state, request);
+
+  const isFullDeploy = request.intent === 'converge' && request.hosts === null;
+  return isFullDeploy ? leftUndoneByDeploy(desired, state, request) : null;
+}
+
+function leftUndoneByReboot(desired: ClusterJson, { world }: SearchState, request: RunRequest): string | null {
+  const skippedHost = desired.hosts.find(({ address, maintenance }) => {
+    const machine = world.hosts[address];
+    const isChosen = !maintenance && (request.hosts?.has(address) ?? true);
+    return isChosen && machine?.known === true && machine.value.reboot_phase !== 'done';
+  });
+  return skippedHost === undefined ? null : `it says that it is done, and ${skippedHost.address} has not rebooted`;
+}
+
+function leftUndoneByDeploy(
   desired: ClusterJson,
-  { world, progress, downMachinesByAddress }: SearchState,
+  { world, progress }: SearchState,
   request: RunRequest,
 ): string | null {
-  if (
-    request.hosts === null &&
-    request.service === null &&
-    READMITS.has(request.intent) &&
-    Object.keys(downMachinesByAddress).length === 0
-  ) {
-    const out = nodeLeftBlacklisted(desired, world);
-    if (out !== null) return `it says that it is done, and ${out} is still blacklisted`;
-  }
-  if (request.intent === 'reboot' && Object.keys(downMachinesByAddress).length === 0) {
-    const left = desired.hosts.find(({ address, maintenance }) => {
-      const machine = world.hosts[address];
-      const chosen = !maintenance && (request.hosts?.has(address) ?? true);
-      return chosen && machine?.known === true && machine.value.reboot_phase !== 'done';
-    });
-    return left === undefined ? null : `it says that it is done, and ${left.address} has not rebooted`;
-  }
-  if (request.intent !== 'converge' || request.hosts !== null || Object.keys(downMachinesByAddress).length > 0)
-    return null;
-  const v = buildView({ desired, world, request, progress });
-  const missing = [...v.frontends, ...v.backends].find(
+  const view = buildView({ desired, world, request, progress });
+
+  const differingNode = [...view.frontends, ...view.backends].find(
     node =>
       node.row?.alive !== true || (node.container?.digest !== node.service.digest && mayRestart(desired, world, node)),
   );
-  if (missing !== undefined) return `it says that it is done, and ${missing.key} is not as declared`;
-  const switched = v.frontends.find(node => node.machine?.fe.state.settings_before_upgrade != null);
-  if (
-    switched !== undefined ||
-    Object.values(world.upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance === 'true')
-  )
-    return 'it says that it is done, and tablets are not balanced as before';
-  const idle = servicePlacementsOf(desired.hosts).tools.find(({ host, service, key }) => {
-    const container = v.machines.get(host.address)?.containers.find(one => one.service === service.name);
+  if (differingNode !== undefined) return `it says that it is done, and ${differingNode.key} is not as declared`;
+
+  const hasUpgradeSettings =
+    view.frontends.some(node => node.machine?.fe.state.settings_before_upgrade != null) ||
+    Object.values(world.upgrade_overrides_by_fe).some(overrides => overrides.tablet_sched_disable_balance === 'true');
+  if (hasUpgradeSettings) return 'it says that it is done, and tablets are not balanced as before';
+
+  const differingTool = servicePlacementsOf(desired.hosts).tools.find(({ host, service, key }) => {
+    const container = view.machines.get(host.address)?.containers.find(candidate => candidate.service === service.name);
     const answer = world.node_answers[key];
-    return !host.maintenance && !(container?.digest === service.digest && answer?.known === true && answer.value);
+    const runsAsDeclared = container?.digest === service.digest && answer?.known === true && answer.value;
+    return !host.maintenance && !runsAsDeclared;
   });
-  if (idle !== undefined) return `it says that it is done, and ${idle.key} does not run as declared`;
-  const left = [...v.leavingFrontends, ...v.leavingBackends].find(node => node.row !== null);
-  return left === undefined ? null : `it says that it is done, and ${left.key} is still a member`;
+  if (differingTool !== undefined) return `it says that it is done, and ${differingTool.key} does not run as declared`;
+
+  const leavingMember = [...view.leavingFrontends, ...view.leavingBackends].find(node => node.row !== null);
+  return leavingMember === undefined ? null : `it says that it is done, and ${leavingMember.key} is still a member`;
 }
 
 /** Whether the rules allow to restart this node alone. If not, the run is right to leave it for later. */
@@ -304,7 +351,7 @@ function mayRestart(
   { host: { address: host }, service, container }: ClusterNode,
 ): boolean {
   const { name, digest } = service;
-  const expects = container?.digest ?? null;
+  const currentDigest = container?.digest ?? null;
   const restart: Step = {
     action: 'restart',
     host,
@@ -312,13 +359,12 @@ function mayRestart(
     reason: '',
     gates: [],
     outage: null,
-    operations: [{ kind: 'activate', host, service: name, expected_digest: expects, digest }],
+    operations: [{ kind: 'activate', host, service: name, expected_digest: currentDigest, digest }],
   };
+
   // Simulate heartbeats first: a node whose heartbeats are briefly missed still serves clients, so it counts as up.
-  return (
-    invariantViolations(desired, { world: worldAfterHeartbeats(desired, world), downMachinesByAddress: {} }, [restart])
-      .length === 0
-  );
+  const truth = { world: worldAfterHeartbeats(desired, world), downMachinesByAddress: {} };
+  return invariantViolations(desired, truth, [restart]).length === 0;
 }
 
 /** The next states without a fault, and one for each point where the run can be killed. */
@@ -328,6 +374,7 @@ function successors(desired: ClusterJson, state: SearchState, decision: PlannerD
     const origin = { previous: state, event: `some time passes until ${decision.reason}` };
     return [{ ...state, world, origin }, ...statesAfterRecovery(desired, state)];
   }
+
   if (decision.kind !== 'wave') return statesAfterRecovery(desired, state);
   return statesAfterWave(desired, state, decision.steps);
 }
@@ -336,60 +383,62 @@ function successors(desired: ClusterJson, state: SearchState, decision: PlannerD
  * Returns the state in which all machines are back, heartbeats arrive again, and a new run begins; [] if none was down.
  */
 function statesAfterRecovery(desired: ClusterJson, state: SearchState): SearchState[] {
-  const names = Object.keys(state.downMachinesByAddress);
-  if (names.length === 0 && !anyNodeMissesHeartbeats(state)) return [];
+  const downAddresses = Object.keys(state.downMachinesByAddress);
+  if (downAddresses.length === 0 && !anyNodeMissesHeartbeats(state)) return [];
+
   const truth = recoverMachines(desired, state);
-  const what = names.length === 0 ? 'the leader hears of all again' : `${names.join(', ')} is back`;
-  const origin = { previous: state, event: `${what}, and a new run begins` };
+  const recovery = downAddresses.length === 0 ? 'the leader hears of all again' : `${downAddresses.join(', ')} is back`;
+  const origin = { previous: state, event: `${recovery}, and a new run begins` };
   return [{ ...state, ...truth, progress: initialRunProgress(truth.world), origin }];
 }
 
 function statesAfterWave(desired: ClusterJson, state: SearchState, steps: readonly Step[]): SearchState[] {
-  const found: SearchState[] = [];
+  const killedStates: SearchState[] = [];
   const progress: MutableRunProgress = { ...state.progress, started_nodes: { ...state.progress.started_nodes } };
   let world = state.world;
-  let said = '';
+  let finishedTitles = '';
+
   for (const step of steps) {
     for (const operation of step.operations) {
       const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, desired, world);
+
       if (state.faultCount > 0) {
-        for (const torn of statesIfCutOff)
-          found.push(killed(state, torn, `${said}the runner is killed in ${stepTitle(step)}`));
-        found.push(
-          killed(
-            state,
-            worldIfDone,
-            `${said}the runner is killed after ${operationText(operation)} in ${stepTitle(step)}`,
-          ),
+        const kill = `${finishedTitles}the runner is killed`;
+        for (const cutOffWorld of statesIfCutOff)
+          killedStates.push(stateAfterKill(state, cutOffWorld, `${kill} in ${stepTitle(step)}`));
+        killedStates.push(
+          stateAfterKill(state, worldIfDone, `${kill} after ${operationText(operation)} in ${stepTitle(step)}`),
         );
+
         if (operation.kind === 'reboot') {
-          const truth = injectFault({ kind: 'host-down', host: operation.host }, desired, {
-            ...state,
-            world: worldIfDone,
-          });
-          const by = `${said}the runner is killed while ${operation.host} boots`;
-          found.push({ ...killed(state, truth.world, by), downMachinesByAddress: truth.downMachinesByAddress });
+          const { host } = operation;
+          const booting = injectFault({ kind: 'host-down', host }, desired, { ...state, world: worldIfDone });
+          const killedState = stateAfterKill(state, booting.world, `${kill} while ${host} boots`);
+          killedStates.push({ ...killedState, downMachinesByAddress: booting.downMachinesByAddress });
         }
       }
+
       recordOperationInRunProgress(progress, operation, world);
       world = worldIfDone;
     }
-    said = `${said}${stepTitle(step)}, `;
+    finishedTitles = `${finishedTitles}${stepTitle(step)}, `;
   }
+
   const origin = { previous: state, event: steps.map(step => stepTitle(step)).join(', ') };
-  return [{ ...state, world: worldAfterHeartbeats(desired, world), progress, origin }, ...found];
+  return [{ ...state, world: worldAfterHeartbeats(desired, world), progress, origin }, ...killedStates];
 }
 
-const killed = (state: SearchState, world: World, by: string): SearchState => ({
+const stateAfterKill = (state: SearchState, world: World, event: string): SearchState => ({
   ...state,
   world,
   progress: initialRunProgress(world),
   faultCount: state.faultCount - 1,
-  origin: { previous: state, event: `${by}, and a new run begins` },
+  origin: { previous: state, event: `${event}, and a new run begins` },
 });
 
 function statesAfterFaults(desired: ClusterJson, state: SearchState): SearchState[] {
   if (state.faultCount === 0) return [];
+
   return possibleFaults(state).map(fault => ({
     ...state,
     ...injectFault(fault, desired, state),
@@ -400,12 +449,12 @@ function statesAfterFaults(desired: ClusterJson, state: SearchState): SearchStat
 }
 
 function eventsLeadingTo(state: SearchState): string[] {
-  const steps: string[] = [];
-  for (let at: SearchState | null = state; at?.origin != null; at = at.origin.previous) steps.unshift(at.origin.event);
-  return steps;
+  const events: string[] = [];
+  for (let { origin } = state; origin !== null; origin = origin.previous.origin) events.unshift(origin.event);
+  return events;
 }
 
-function counterexample(state: SearchState, decision: PlannerDecision, wrong: string): string[] {
-  const last = decision.kind === 'wave' ? [`the run would ${decision.steps.map(stepTitle).join(', ')}`] : [];
-  return [...eventsLeadingTo(state), ...last, wrong];
+function counterexample(state: SearchState, decision: PlannerDecision, violation: string): string[] {
+  const lastEvent = decision.kind === 'wave' ? [`the run would ${decision.steps.map(stepTitle).join(', ')}`] : [];
+  return [...eventsLeadingTo(state), ...lastEvent, violation];
 }

@@ -29,15 +29,18 @@ interface BlacklistedBackend {
 /** Yields each registered BE on `host` (null for all machines), with its recorded and its actual blacklist entries. */
 function* backendsOf(desired: ClusterJson, world: World, host: string | null = null): Generator<BlacklistedBackend> {
   const rows = world.cluster.known ? world.cluster.value.backends : [];
-  for (const placement of [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends)) {
+  const placements = [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
+
+  for (const placement of placements) {
     if (host !== null && placement.host.address !== host) continue;
-    const row = rows.find(one => isBackendAt(one, nodeHostAndPort(placement)));
+    const row = rows.find(backend => isBackendAt(backend, nodeHostAndPort(placement)));
     if (row === undefined) continue;
-    const askedFrontends =
-      findReachedMachine(world.hosts, placement.host.address)?.be[placement.service.name]?.blacklisted_on_fes ?? [];
-    const frontendsWithManualEntry = entriesFor(world, row).flatMap(({ frontend, automatic }) =>
-      automatic ? [] : frontend,
-    );
+
+    const machine = findReachedMachine(world.hosts, placement.host.address);
+    const askedFrontends = machine?.be[placement.service.name]?.blacklisted_on_fes ?? [];
+    const frontendsWithManualEntry = blacklistEntriesOf(world, row)
+      .filter(({ automatic }) => !automatic)
+      .map(({ frontend }) => frontend);
     yield { placement, row, askedFrontends, frontendsWithManualEntry };
   }
 }
@@ -46,21 +49,23 @@ function* backendsOf(desired: ClusterJson, world: World, host: string | null = n
  * Returns the BE's blacklist entries. Skips stopped FEs, because an FE loses its blacklist when its process ends, and
  * dropped ones, which take no writes and must restart to join again.
  */
-const entriesFor = (world: World, row: BackendRow) =>
+const blacklistEntriesOf = (world: World, row: BackendRow) =>
   Object.entries(world.blacklists_by_fe ?? {}).flatMap(([frontend, list]) => {
     const { hosts } = world;
     if (!mayFrontendBeMember(world, frontend)) return [];
+
     const container = findNodeContainer(hosts, nodeKey(frontend, 'starrocks-fe'));
     const hasEnded = findReachedMachine(hosts, frontend) !== undefined && container?.state !== 'running';
     const entries = list.known && !hasEnded ? list.value.filter(({ backend_id }) => backend_id === row.id) : [];
     return entries.map(({ automatic }) => ({ frontend, automatic }));
   });
 
-export const isBlacklisted = (world: World, row: BackendRow): boolean => entriesFor(world, row).length > 0;
+export const isBlacklisted = (world: World, row: BackendRow): boolean => blacklistEntriesOf(world, row).length > 0;
 
 /** Returns the key of the node that this operation blacklists; [] for other operations. */
 export function nodesBlacklistedByOperation(desired: ClusterJson, world: World, operation: Operation): string[] {
   if (operation.kind !== 'sql' || operation.statement.kind !== 'addToBlacklist') return [];
+
   const { statement } = operation;
   return [...backendsOf(desired, world, statement.host)].flatMap(({ placement, row }) =>
     isBackendAt(row, statement) ? placement.key : [],
@@ -72,35 +77,43 @@ export function nodesBlacklistedByOperation(desired: ClusterJson, world: World, 
  * every operation, because a run can be killed at any point.
  */
 export function blacklistViolations(desired: ClusterJson, world: World, operation: Operation): string[] {
-  if (operation.kind === 'writeBlacklisted') {
-    const { host, service, frontends } = operation;
-    const node = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
-    const differs = (frontend: string) => node?.askedFrontends.includes(frontend) !== frontends.includes(frontend);
-    return node?.frontendsWithManualEntry.some(differs) === true
-      ? ['the note about an entry of a blacklist changes while it exists']
-      : [];
-  }
+  if (operation.kind === 'writeBlacklisted') return blacklistNoteViolations(desired, world, operation);
   if (operation.kind !== 'sql' || !('frontends' in operation.statement)) return [];
+
   const { statement } = operation;
-  const noted = [...backendsOf(desired, world, statement.host)].find(({ row }) =>
-    isBackendAt(row, statement),
-  )?.askedFrontends;
-  if (noted === undefined || statement.frontends.every(frontend => noted.includes(frontend))) return [];
+  const backend = [...backendsOf(desired, world, statement.host)].find(({ row }) => isBackendAt(row, statement));
+  if (backend === undefined) return [];
+  if (statement.frontends.every(frontend => backend.askedFrontends.includes(frontend))) return [];
+
   return statement.kind === 'addToBlacklist'
     ? ['a BE is blacklisted, and nobody would know by whom if the run were killed']
     : ["a person's entry is removed from a blacklist"];
 }
 
+function blacklistNoteViolations(
+  desired: ClusterJson,
+  world: World,
+  { host, service, frontends }: OperationOfKind<'writeBlacklisted'>,
+): string[] {
+  const backend = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
+  if (backend === undefined) return [];
+
+  const changesNote = backend.frontendsWithManualEntry.some(
+    frontend => backend.askedFrontends.includes(frontend) !== frontends.includes(frontend),
+  );
+  return changesNote ? ['the note about an entry of a blacklist changes while it exists'] : [];
+}
+
 /** Returns the key of a live BE that a run has left on a blacklist; null if there is none. */
 export function nodeLeftBlacklisted(desired: ClusterJson, world: World): string | null {
   if (world.blacklists_by_fe === undefined) return null;
-  for (const { placement, row, askedFrontends, frontendsWithManualEntry } of backendsOf(desired, world))
-    if (
-      row.alive &&
-      !placement.host.maintenance &&
-      frontendsWithManualEntry.some(frontend => askedFrontends.includes(frontend))
-    )
-      return placement.key;
+
+  for (const { placement, row, askedFrontends, frontendsWithManualEntry } of backendsOf(desired, world)) {
+    const isInService = row.alive && !placement.host.maintenance;
+    const hasEntryOfRun = frontendsWithManualEntry.some(frontend => askedFrontends.includes(frontend));
+    if (isInService && hasEntryOfRun) return placement.key;
+  }
+
   return null;
 }
 
@@ -114,17 +127,21 @@ export function incompleteDataCopyViolations(
 ): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true || service === 'starrocks-cn') return [];
+
   const { containers, data_copies = [], folders_moved_by_hand = [] } = answer.value;
-  const declared = desired.hosts.find(one => one.address === host);
-  const folders = [declared?.fe, ...(declared?.be ?? [])].find(one => one?.name === service)?.folders ?? [];
-  const mounts = containers.find(one => one.service === service)?.mount_sources_by_target;
-  const lacking = folders.filter(({ use, container, host: path }) => {
-    if ((use !== 'meta' && use !== 'storage') || folders_moved_by_hand.includes(path)) return false;
-    const copy = data_copies.find(one => one.path === path);
-    const isThere = mounts === undefined ? copy === undefined : [undefined, path].includes(mounts[container]);
-    return !isThere && copy?.state !== 'whole';
+  const declaredHost = desired.hosts.find(({ address }) => address === host);
+  const folders = [declaredHost?.fe, ...(declaredHost?.be ?? [])].find(node => node?.name === service)?.folders ?? [];
+  const mounts = containers.find(container => container.service === service)?.mount_sources_by_target;
+
+  const incompleteFolders = folders.filter(({ use, container, host: path }) => {
+    const holdsData = use === 'meta' || use === 'storage';
+    if (!holdsData || folders_moved_by_hand.includes(path)) return false;
+
+    const copy = data_copies.find(dataCopy => dataCopy.path === path);
+    const staysInPlace = mounts === undefined ? copy === undefined : [undefined, path].includes(mounts[container]);
+    return !staysInPlace && copy?.state !== 'whole';
   });
-  return lacking.map(({ host: path }) => `a node starts in ${path}, which lacks data of its old folder`);
+  return incompleteFolders.map(({ host: path }) => `a node starts in ${path}, which lacks data of its old folder`);
 }
 
 /**
@@ -137,10 +154,13 @@ export function unmountedDiskViolations(
   operation: OperationOfKind<'activate'> | OperationOfKind<'copyData'> | OperationOfKind<'moveData'>,
 ): string[] {
   const answer = world.hosts[operation.host];
-  const absent = answer?.known === true ? (answer.value.unmounted_folders ?? []) : [];
-  const goesTo =
-    'folders' in operation ? operation.folders.map(({ newFolder }) => newFolder) : mountedBy(desired, operation);
-  return goesTo.filter(path => absent.includes(path)).map(path => `data goes to ${path}, whose disk is not mounted`);
+  const unmountedPaths = answer?.known === true ? (answer.value.unmounted_folders ?? []) : [];
+  const targetPaths =
+    'folders' in operation ? operation.folders.map(({ newFolder }) => newFolder) : pathsMountedBy(desired, operation);
+
+  return targetPaths
+    .filter(path => unmountedPaths.includes(path))
+    .map(path => `data goes to ${path}, whose disk is not mounted`);
 }
 
 /** Reports a node that starts with an older copy of its data, or without the data that the leader knows of. */
@@ -150,22 +170,24 @@ export function wrongDataViolations(
   { host, service }: OperationOfKind<'activate'> | OperationOfKind<'restart'>,
 ): string[] {
   const machine = findReachedMachine(world.hosts, host);
-  if (machine?.misplaced_folders?.some(one => one.service === service) === true)
+  if (machine?.misplaced_folders?.some(folder => folder.service === service) === true)
     return ['a node starts although its disks have changed places'];
+
   const data = service === 'starrocks-fe' ? machine?.fe : machine?.be[service];
   if (data?.possibly_older_folders?.some(({ evidence }) => evidence === 'stamp') === true)
     return ['a node starts with an older copy of its data'];
-  const be = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
-  if (be === undefined || be.row.tablet_num === 0 || be.placement.host.disks_lost === true) return [];
-  const isNew = findNodeContainer(world.hosts, be.placement.key) === undefined;
-  return isNew && (machine?.be[service]?.storage ?? 'empty') === 'empty'
-    ? ['a BE starts empty, although the leader counts tablets on it']
-    : [];
+
+  const backend = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
+  if (backend === undefined || backend.row.tablet_num === 0 || backend.placement.host.disks_lost === true) return [];
+
+  const isNew = findNodeContainer(world.hosts, backend.placement.key) === undefined;
+  const isEmpty = (machine?.be[service]?.storage ?? 'empty') === 'empty';
+  return isNew && isEmpty ? ['a BE starts empty, although the leader counts tablets on it'] : [];
 }
 
-function mountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'activate'>): string[] {
-  const { fe = null, be = [] } = hosts.find(one => one.address === host) ?? {};
-  return [fe, ...be].flatMap(one => (one?.name === service ? one.folders.map(folder => folder.host) : []));
+function pathsMountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'activate'>): string[] {
+  const { fe = null, be = [] } = hosts.find(({ address }) => address === host) ?? {};
+  return [fe, ...be].flatMap(node => (node?.name === service ? node.folders.map(folder => folder.host) : []));
 }
 
 /**
@@ -178,14 +200,19 @@ export function earlyFolderRenameViolations(
 ): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true) return [];
-  const { containers, data_copies: made = [] } = answer.value;
-  const used = new Set(containers.flatMap(({ mount_sources_by_target }) => Object.values(mount_sources_by_target)));
-  const isInUse = made.some(({ path, old_folder }) => used.has(old_folder) && copies.some(one => one.path === path));
-  const works = world.node_answers[`${host}/${service}`];
-  return [
-    ...(isInUse ? ['a data folder gets another name while its node uses it'] : []),
-    ...(works?.known === true && works.value ? [] : ['old data gets another name before the node works with its copy']),
-  ];
+
+  const { containers, data_copies = [] } = answer.value;
+  const mountedPaths = new Set(containers.flatMap(container => Object.values(container.mount_sources_by_target)));
+  const isInUse = data_copies.some(
+    ({ path, old_folder }) => mountedPaths.has(old_folder) && copies.some(copy => copy.path === path),
+  );
+  const nodeAnswer = world.node_answers[`${host}/${service}`];
+  const nodeWorks = nodeAnswer?.known === true && nodeAnswer.value;
+
+  const violations: string[] = [];
+  if (isInUse) violations.push('a data folder gets another name while its node uses it');
+  if (!nodeWorks) violations.push('old data gets another name before the node works with its copy');
+  return violations;
 }
 
 /** Settings that tell a node where its data and its peers are. It reads them only when it starts. */
@@ -199,33 +226,34 @@ export function liveSettingChangeViolations(
   { hosts }: ClusterJson,
   world: World,
   { host, service }: Extract<Operation, { kind: 'settle' }>,
-  before: readonly Operation[],
+  earlierOperations: readonly Operation[],
 ): string[] {
-  const set = before.flatMap(one =>
-    one.kind === 'sql' && one.statement.kind === 'setSettings' && one.statement.node.host === host ? one.statement : [],
+  const sentNames = earlierOperations.flatMap(operation => {
+    if (operation.kind !== 'sql' || operation.statement.kind !== 'setSettings') return [];
+
+    const { statement } = operation;
+    return statement.node.host === host && statement.service === service ? Object.keys(statement.settings) : [];
+  });
+  const announcedNames = earlierOperations.flatMap(operation =>
+    operation.kind === 'announce' && operation.host === host && operation.service === service
+      ? operation.setting_names
+      : [],
   );
-  const names = set.flatMap(one => (one.service === service ? Object.keys(one.settings) : []));
-  const announced = new Set(
-    before.flatMap(one =>
-      one.kind === 'announce' && one.host === host && one.service === service ? one.setting_names : [],
-    ),
-  );
-  const answer = world.hosts[host];
-  const container = answer?.known === true ? answer.value.containers.find(one => one.service === service) : undefined;
-  const there = hosts.find(({ address }) => address === host);
-  const declared = [there?.fe, ...(there?.be ?? [])].find(one => one?.name === service);
-  return [
-    ...(names.length === 0 ? ['settings pass for changed that the node was not given'] : []),
-    ...(names.some(name => !announced.has(name))
-      ? ['settings change live, and nobody would know of them if the run were killed']
-      : []),
-    ...(names.some(name => READ_AT_START.test(name))
-      ? ['a setting changes live that a node reads only at its start']
-      : []),
-    ...(container?.state !== 'running' || container.image !== declared?.image
-      ? ['a node passes for changed that needs a restart']
-      : []),
-  ];
+
+  const machine = findReachedMachine(world.hosts, host);
+  const container = machine?.containers.find(candidate => candidate.service === service);
+  const declaredHost = hosts.find(({ address }) => address === host);
+  const declaredNode = [declaredHost?.fe, ...(declaredHost?.be ?? [])].find(node => node?.name === service);
+  const needsRestart = container?.state !== 'running' || container.image !== declaredNode?.image;
+
+  const violations: string[] = [];
+  if (sentNames.length === 0) violations.push('settings pass for changed that the node was not given');
+  if (sentNames.some(name => !announcedNames.includes(name)))
+    violations.push('settings change live, and nobody would know of them if the run were killed');
+  if (sentNames.some(name => READ_AT_START.test(name)))
+    violations.push('a setting changes live that a node reads only at its start');
+  if (needsRestart) violations.push('a node passes for changed that needs a restart');
+  return violations;
 }
 
 /** Returns one sentence for each way in which these steps break StarRocks' documented order for release changes. */
@@ -234,26 +262,35 @@ export function upgradeOrderViolations(
   truth: SimulatedClusterState,
   steps: readonly Step[],
 ): string[] {
-  const left = otherReleaseContainers(desired, truth);
-  const activated = steps.flatMap((step, nth) =>
-    step.operations.flatMap((operation, at) => {
+  const outdated = otherReleaseContainers(desired, truth);
+
+  const orderViolations = steps.flatMap((step, stepIndex) =>
+    step.operations.flatMap((operation, operationIndex) => {
       if (operation.kind !== 'activate') return [];
-      const old = left.find(one => isOf(one, operation));
-      if (old === undefined)
-        return joinsOutOfTurn(desired, truth, operation, left)
-          ? `${stepTitle(step)}: a BE would be older than an FE`
-          : [];
-      const before = step.operations.slice(0, at);
-      const ended = step.waitsForEarlierSteps ? steps.slice(0, nth).flatMap(one => one.operations) : [];
-      const still = left.filter(one => !ended.some(done => done.kind === 'activate' && isOf(one, done)));
-      const wrong = wrongChange(desired, truth, operation, before, old.release, still);
-      return wrong.map(what => `${stepTitle(step)}: ${what}`);
+
+      const replaced = outdated.find(node => isReplacedBy(node, operation));
+      if (replaced === undefined) {
+        const isOutOfTurn = joinsOutOfTurn(desired, truth, operation, outdated);
+        return isOutOfTurn ? `${stepTitle(step)}: a BE would be older than an FE` : [];
+      }
+
+      const finishedSteps = step.waitsForEarlierSteps ? steps.slice(0, stepIndex) : [];
+      const violations = releaseChangeViolations(desired, truth, operation, {
+        oldRelease: replaced.release,
+        earlierOperations: step.operations.slice(0, operationIndex),
+        stillOutdated: outdated.filter(node => !finishedSteps.some(finished => replacesContainer(finished, node))),
+      });
+      return violations.map(violation => `${stepTitle(step)}: ${violation}`);
     }),
   );
-  return [...canaryViolations(desired, left, steps), ...activated];
+
+  return [...canaryViolations(desired, outdated, steps), ...orderViolations];
 }
 
-const isOf = ({ host, container }: OtherReleaseContainer, operation: Activation): boolean =>
+const replacesContainer = ({ operations }: Step, node: OtherReleaseContainer): boolean =>
+  operations.some(operation => operation.kind === 'activate' && isReplacedBy(node, operation));
+
+const isReplacedBy = ({ host, container }: OtherReleaseContainer, operation: Activation): boolean =>
   host === operation.host && container.service === operation.service;
 
 /** Whether a node gets its first container while nodes of the other kind have yet to change their release. */
@@ -261,14 +298,18 @@ function joinsOutOfTurn(
   desired: ClusterJson,
   { world }: SimulatedClusterState,
   { service, expected_digest }: Activation,
-  left: readonly OtherReleaseContainer[],
+  outdated: readonly OtherReleaseContainer[],
 ): boolean {
   if (expected_digest !== null || !world.cluster.known || isProxyOrMonitoringService(service)) return false;
-  const isFe = service === 'starrocks-fe';
-  return left.some(
-    ({ container, release }) =>
-      (container.service === 'starrocks-fe') !== isFe && compareReleases(release, desired.version) < 0 === isFe,
-  );
+
+  const isFrontend = service === 'starrocks-fe';
+  return outdated.some(({ container, release }) => {
+    const isOtherKind = (container.service === 'starrocks-fe') !== isFrontend;
+    if (!isOtherKind) return false;
+
+    const isOlder = compareReleases(release, desired.version) < 0;
+    return isFrontend ? isOlder : !isOlder;
+  });
 }
 
 type Activation = Extract<Operation, { kind: 'activate' }>;
@@ -276,16 +317,15 @@ type Activation = Extract<Operation, { kind: 'activate' }>;
 /** Reports several BEs that change their release together while no BE runs the new one yet. One must try it first. */
 function canaryViolations(
   desired: ClusterJson,
-  left: readonly OtherReleaseContainer[],
+  outdated: readonly OtherReleaseContainer[],
   steps: readonly Step[],
 ): string[] {
-  const old = left.filter(({ container }) => container.service.startsWith('starrocks-be'));
-  const backends = desired.hosts.flatMap(host => host.be.filter(({ index }) => index !== 'cn')).length;
-  const first = steps.filter(step =>
-    step.operations.some(operation => operation.kind === 'activate' && old.some(one => isOf(one, operation))),
-  );
-  return first.length > 1 && old.length === backends
-    ? [`${first.length} BEs try ${desired.version} at once, and none has run it yet`]
+  const outdatedBackends = outdated.filter(({ container }) => container.service.startsWith('starrocks-be'));
+  const backendCount = desired.hosts.flatMap(host => host.be.filter(({ index }) => index !== 'cn')).length;
+  const replacingSteps = steps.filter(step => outdatedBackends.some(node => replacesContainer(step, node)));
+
+  return replacingSteps.length > 1 && outdatedBackends.length === backendCount
+    ? [`${replacingSteps.length} BEs try ${desired.version} at once, and none has run it yet`]
     : [];
 }
 
@@ -306,11 +346,13 @@ function otherReleaseContainers(
     ),
     ...Object.entries(downMachinesByAddress),
   ];
+
   return machines.flatMap(([host, machine]) =>
     machine.containers.flatMap(container => {
       const release = releaseInImage(machine, container);
       if (release === null || release === desired.version || isProxyOrMonitoringService(container.service)) return [];
-      const matters = !isWanted(desired, host, container) && !hasLeft(world, host, container);
+
+      const matters = !hasDeclaredImage(desired, host, container) && !hasLeft(world, host, container);
       return matters ? [{ host, container, release }] : [];
     }),
   );
@@ -319,11 +361,13 @@ function otherReleaseContainers(
 /** Whether the node has left the cluster, so that the release of its container does not matter. */
 function hasLeft({ cluster, leaving_hosts }: World, address: string, { service }: Container): boolean {
   if (!cluster.known) return false;
+
   const { frontends, backends } = cluster.value;
   const { frontendsByHost, backendsByHost } = servicePlacementsOf(leaving_hosts);
   const fe = frontendsByHost.get(address)?.find(place => place.service.name === service);
   const be = backendsByHost.get(address)?.find(place => place.service.name === service);
   const port = be?.service.ports.heartbeat_service_port;
+
   return (
     (fe !== undefined && frontends.every(row => row.host !== address)) ||
     (be !== undefined && backends.every(row => row.host !== address || row.heartbeat_port !== port))
@@ -331,51 +375,102 @@ function hasLeft({ cluster, leaving_hosts }: World, address: string, { service }
 }
 
 /** Whether the container has the declared image. That counts as the declared release, whatever the image's tag says. */
-function isWanted(desired: ClusterJson, address: string, { service, image }: Container): boolean {
+function hasDeclaredImage(desired: ClusterJson, address: string, { service, image }: Container): boolean {
   const { frontendsByHost, backendsByHost } = servicePlacementsOf(desired.hosts);
-  const here = [...(frontendsByHost.get(address) ?? []), ...(backendsByHost.get(address) ?? [])];
-  return here.some(place => place.service.name === service && place.service.image === image);
+  const placements = [...(frontendsByHost.get(address) ?? []), ...(backendsByHost.get(address) ?? [])];
+  return placements.some(place => place.service.name === service && place.service.image === image);
 }
 
-function wrongChange(
+/** The circumstances in which a node gets the declared release. */
+interface ReleaseChange {
+  readonly oldRelease: string;
+  /** The operations of the same step that come before the activation. */
+  readonly earlierOperations: readonly Operation[];
+  /** The containers that may still have another release at that moment. */
+  readonly stillOutdated: readonly OtherReleaseContainer[];
+}
+
+function releaseChangeViolations(
   desired: ClusterJson,
-  truth: SimulatedClusterState,
+  { world }: SimulatedClusterState,
   { host, service }: Activation,
-  before: readonly Operation[],
-  release: string,
-  left: readonly OtherReleaseContainer[],
+  change: ReleaseChange,
 ): string[] {
-  const up = compareReleases(release, desired.version) < 0;
-  const fe = service === 'starrocks-fe';
-  const older = (one: OtherReleaseContainer) => compareReleases(one.release, desired.version) < 0;
-  const waitingFes = left.filter(one => one.container.service === 'starrocks-fe');
-  const waitingBes = left.filter(one => one.container.service !== 'starrocks-fe');
-  const { cluster, upgrade_overrides_by_fe } = truth.world;
-  const rows = cluster.known ? cluster.value : null;
-  const voters = new Set(rows?.frontends.filter(row => row.role !== 'OBSERVER').map(row => row.host));
-  const leads = fe && rows?.leader === host;
-  const followersLeft = left.some(
-    one => one.container.service === 'starrocks-fe' && one.host !== host && voters.has(one.host),
+  return service === 'starrocks-fe'
+    ? [
+        ...frontendOrderViolations(desired, world, host, change),
+        ...keptMetadataViolations(desired, world, host, change),
+      ]
+    : backendOrderViolations(desired, world, change);
+}
+
+const isOlderThanDeclared = (desired: ClusterJson, release: string): boolean =>
+  compareReleases(release, desired.version) < 0;
+
+function frontendOrderViolations(
+  desired: ClusterJson,
+  world: World,
+  host: string,
+  { oldRelease, stillOutdated }: ReleaseChange,
+): string[] {
+  const isUpgrade = isOlderThanDeclared(desired, oldRelease);
+  const olderBackends = stillOutdated.filter(
+    ({ container, release }) => container.service !== 'starrocks-fe' && isOlderThanDeclared(desired, release),
   );
-  const machine = truth.world.hosts[host];
-  const knows =
-    fe &&
-    machine?.known === true &&
-    machine.value.fe.metadata === 'whole' &&
-    before.every(one => one.kind !== 'asideMetadata');
-  const balanced = Object.values(upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance !== 'true');
   // BEs change only under a leader. FEs that cannot elect one may go first, but only a patch ahead.
-  const mayGoFirst = () =>
-    waitingBes.every(one => !older(one) || seriesOf(one.release) === seriesOf(desired.version)) &&
-    crashesWithMostFollowers(desired, truth.world, host);
-  return [
-    ...(fe && up && waitingBes.some(older) && !mayGoFirst() ? ['an FE is upgraded before every BE is'] : []),
-    ...(!fe && !up && waitingFes.some(one => !older(one)) ? ['a BE is downgraded before every FE is'] : []),
-    ...(leads && followersLeft ? ['the leader changes its release before the followers'] : []),
-    ...(knows && !before.some(one => one.kind === 'copyMetadata') ? ['its metadata was not copied'] : []),
-    ...(knows && !up && !machine.value.fe.state.reads_newer_journal && seriesOf(release) !== seriesOf(desired.version)
-      ? ['the older FE would exit at the first journal entry that it does not know']
-      : []),
-    ...(balanced && !fe ? ['a BE is away while tablets are balanced'] : []),
-  ];
+  const mayGoFirst = (): boolean =>
+    olderBackends.every(({ release }) => seriesOf(release) === seriesOf(desired.version)) &&
+    crashesWithMostFollowers(desired, world, host);
+
+  const rows = world.cluster.known ? world.cluster.value : null;
+  const voters = new Set(rows?.frontends.filter(row => row.role !== 'OBSERVER').map(row => row.host));
+  const hasOutdatedFollowers = stillOutdated.some(
+    node => node.container.service === 'starrocks-fe' && node.host !== host && voters.has(node.host),
+  );
+
+  const violations: string[] = [];
+  if (isUpgrade && olderBackends.length > 0 && !mayGoFirst()) violations.push('an FE is upgraded before every BE is');
+  if (rows?.leader === host && hasOutdatedFollowers)
+    violations.push('the leader changes its release before the followers');
+  return violations;
+}
+
+/** Checks that an FE which keeps its metadata has a copy of it, and can read the journal after a downgrade. */
+function keptMetadataViolations(
+  desired: ClusterJson,
+  world: World,
+  host: string,
+  { oldRelease, earlierOperations }: ReleaseChange,
+): string[] {
+  const fe = findReachedMachine(world.hosts, host)?.fe;
+  if (fe?.metadata !== 'whole' || earlierOperations.some(({ kind }) => kind === 'asideMetadata')) return [];
+
+  const isCopied = earlierOperations.some(({ kind }) => kind === 'copyMetadata');
+  const getsOlderSeries =
+    !isOlderThanDeclared(desired, oldRelease) && seriesOf(oldRelease) !== seriesOf(desired.version);
+
+  const violations: string[] = [];
+  if (!isCopied) violations.push('its metadata was not copied');
+  if (getsOlderSeries && !fe.state.reads_newer_journal)
+    violations.push('the older FE would exit at the first journal entry that it does not know');
+  return violations;
+}
+
+function backendOrderViolations(
+  desired: ClusterJson,
+  world: World,
+  { oldRelease, stillOutdated }: ReleaseChange,
+): string[] {
+  const isDowngrade = !isOlderThanDeclared(desired, oldRelease);
+  const hasNewerFrontends = stillOutdated.some(
+    ({ container, release }) => container.service === 'starrocks-fe' && !isOlderThanDeclared(desired, release),
+  );
+  const isBalancing = Object.values(world.upgrade_overrides_by_fe).some(
+    overrides => overrides.tablet_sched_disable_balance !== 'true',
+  );
+
+  const violations: string[] = [];
+  if (isDowngrade && hasNewerFrontends) violations.push('a BE is downgraded before every FE is');
+  if (isBalancing) violations.push('a BE is away while tablets are balanced');
+  return violations;
 }

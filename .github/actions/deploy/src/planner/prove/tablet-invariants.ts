@@ -12,39 +12,45 @@ interface AbsentBackends {
 
 /** Reports stops that are not known to leave each tablet of a user with three or more replicas its majority. */
 export function tabletViolations(
-  { world: { replicas }, unhealthy_tablets_before: before }: SimulatedClusterState,
+  { world: { replicas }, unhealthy_tablets_before: unhealthyBefore }: SimulatedClusterState,
   { stopping, away }: AbsentBackends,
 ): string[] {
   if (stopping.size === 0) return [];
   if (!replicas.known) return ['a BE stops although the state of the replicas is unknown'];
-  const torn = countTabletsIn(replicas.value.unhealthy);
-  if (before !== undefined && torn > before)
-    return [`replicas are lost: ${torn} tablets are not whole, ${before} were before`];
+
+  const unhealthyNow = countTabletsIn(replicas.value.unhealthy);
+  if (unhealthyBefore !== undefined && unhealthyNow > unhealthyBefore)
+    return [`replicas are lost: ${unhealthyNow} tablets are not whole, ${unhealthyBefore} were before`];
+
   const groups = away.size === 1 ? knownValue(replicas.value.unhealthy) : allTabletGroups(replicas);
   if (!groups.known) return ['several BEs are away although the places of the replicas are unknown'];
-  const hurt = groups.value.find(
+
+  const groupWithoutQuorum = groups.value.find(
     ({ is_internal, wanted_replicas, complete_backend_ids: ids }) =>
       !is_internal &&
       wanted_replicas >= 3 &&
       ids.some(id => stopping.has(id)) &&
       2 * ids.filter(id => !away.has(id)).length <= wanted_replicas,
   );
-  return hurt === undefined ? [] : [`replicas are lost: tablets of ${hurt.tables[0]} would have no quorum`];
+  return groupWithoutQuorum === undefined
+    ? []
+    : [`replicas are lost: tablets of ${groupWithoutQuorum.tables[0]} would have no quorum`];
 }
 
 /**
- * Whether each tablet of the BE `own` is known to have a complete replica on another one of `holders`.
- * @param copies how many are needed, of a tablet that should have more than that
+ * Whether each tablet of `backend` is known to have a complete replica on another BE among `holders`.
+ * @param copies how many such replicas are needed, if the tablet should have more replicas than that
  */
 export function areTabletsAlsoOn(
   { replicas }: World,
-  own: BackendRow,
+  backend: BackendRow,
   holders: readonly BackendRow[],
   copies = 1,
 ): boolean {
-  const tablets = tabletsOnBackend(replicas, own.id);
-  const others = new Set(holders.flatMap(row => (row === own ? [] : row.id)));
+  const tablets = tabletsOnBackend(replicas, backend.id);
+  const otherHolderIds = new Set(holders.flatMap(row => (row === backend ? [] : row.id)));
   const isCopied = ({ complete_backend_ids, wanted_replicas }: TabletGroup) =>
-    complete_backend_ids.filter(id => others.has(id)).length >= (wanted_replicas > copies ? copies : 1);
+    complete_backend_ids.filter(id => otherHolderIds.has(id)).length >= (wanted_replicas > copies ? copies : 1);
+
   return tablets.known && tablets.value.every(isCopied);
 }

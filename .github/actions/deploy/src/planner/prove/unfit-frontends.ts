@@ -26,22 +26,15 @@ export function failedChecksOfFrontend(
     [];
   const machine = findReachedMachine(world.hosts, address);
   if (place === undefined || machine === undefined) return [];
+
   const rows = world.cluster.known ? world.cluster.value.frontends : [];
-  const [own, leader] = [rows.find(row => row.host === address && row.join), rows.find(row => row.role === 'LEADER')];
-  const journal = own &&
-    leader && { isAlive: own.alive, entriesBehindLeader: leader.replayed_journal_id - own.replayed_journal_id };
-  const disks = knownValue(disksOf(place.service, machine, folder));
-  const followers = world.cluster.known
-    ? rows.filter(isVoter).map(({ host }) => host)
-    : declared.frontends.flatMap(({ host, service }) => (service.role === 'observer' ? [] : host.address));
-  const clocks = followers.flatMap(from => {
-    const isAway = desired.hosts.some(host => host.address === from && host.maintenance);
-    const other = from === address || isAway ? undefined : findReachedMachine(world.hosts, from);
-    return other === undefined ? [] : { comparedWith: from, ms: machine.clock_skew_ms - other.clock_skew_ms };
-  });
-  // A clock is surely wrong if even that of the nearest other follower is too far away.
-  const [nearest] = clocks.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));
-  const clockOffset = Math.abs(nearest?.ms ?? 0) > MAX_CLOCK_DELTA_MS ? nearest : undefined;
+  const ownRow = rows.find(row => row.host === address && row.join);
+  const leader = rows.find(row => row.role === 'LEADER');
+  const journal = ownRow &&
+    leader && { isAlive: ownRow.alive, entriesBehindLeader: leader.replayed_journal_id - ownRow.replayed_journal_id };
+  const disks = knownValue(metadataDisksOf(place.service, machine, folder));
+  const clockOffset = wrongClockOffset(desired, world, address, machine);
+
   return [
     ...judgeHealth('fe', { ...unreadNodeFacts(address), disks, ...(journal && { journal: knownValue(journal) }) }),
     ...judgeHealth('machine', {
@@ -54,13 +47,31 @@ export function failedChecksOfFrontend(
   ].flatMap(({ check, level }) => (level === 'fail' && check.frontendLoses !== undefined ? check : []));
 }
 
-function disksOf(service: FeService, machine: ObservedMachine, folder: MetadataFolder) {
+/** A clock is surely wrong if even that of the nearest other follower is too far away. Returns the offset from that. */
+function wrongClockOffset(desired: ClusterJson, world: World, address: string, machine: ObservedMachine) {
+  const followers = world.cluster.known
+    ? world.cluster.value.frontends.filter(isVoter).map(({ host }) => host)
+    : servicePlacementsOf(desired.hosts).frontends.flatMap(({ host, service }) =>
+        service.role === 'observer' ? [] : host.address,
+      );
+
+  const offsets = followers.flatMap(follower => {
+    const isInMaintenance = desired.hosts.some(host => host.address === follower && host.maintenance);
+    const peer = follower === address || isInMaintenance ? undefined : findReachedMachine(world.hosts, follower);
+    return peer === undefined ? [] : { comparedWith: follower, ms: machine.clock_skew_ms - peer.clock_skew_ms };
+  });
+
+  const [nearest] = offsets.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));
+  return Math.abs(nearest?.ms ?? 0) > MAX_CLOCK_DELTA_MS ? nearest : undefined;
+}
+
+function metadataDisksOf(service: FeService, machine: ObservedMachine, folder: MetadataFolder) {
   const meta = service.folders.find(({ use }) => use === 'meta');
-  const mounted = machine.containers.find(one => one.service === service.name)?.mount_sources_by_target[
-    meta?.container ?? ''
-  ];
-  const all = [...machine.disks, ...(machine.disks_of_old_folders ?? [])];
-  const at = (path: string | undefined) => all.find(disk => disk.path === path);
-  const disk = (folder === 'mounted' ? at(mounted) : undefined) ?? at(meta?.host);
+  const container = machine.containers.find(candidate => candidate.service === service.name);
+  const mountedPath = container?.mount_sources_by_target[meta?.container ?? ''];
+
+  const disks = [...machine.disks, ...(machine.disks_of_old_folders ?? [])];
+  const diskAt = (path: string | undefined) => disks.find(disk => disk.path === path);
+  const disk = (folder === 'mounted' ? diskAt(mountedPath) : undefined) ?? diskAt(meta?.host);
   return disk === undefined || disk.total_bytes === 0 ? [] : [disk];
 }
