@@ -45,24 +45,23 @@ export function blacklistOfFrontend(world: World, frontend: string): readonly Bl
 export function blacklistEntriesForBackend(world: World, node: Backend): BackendBlacklistEntry[] {
   const { row } = node;
   if (row === null) return [];
-  const noted = frontendsAskedToBlacklist(node);
-  return [...new Set([...Object.keys(world.blacklists_by_fe ?? {}), ...noted])].flatMap(
-    (frontend): BackendBlacklistEntry[] => {
-      const list = blacklistOfFrontend(world, frontend);
-      if (list === null)
-        return noted.includes(frontend) && mayFrontendRun(world, frontend) && mayFrontendBeMember(world, frontend)
-          ? [{ frontendAddress: frontend, addedBy: 'run' }]
-          : [];
-      const entry = list.find(({ backend_id }) => backend_id === row.id);
-      if (entry === undefined) return [];
-      return [
-        {
-          frontendAddress: frontend,
-          addedBy: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person',
-        },
-      ];
-    },
-  );
+
+  const askedFrontends = frontendsAskedToBlacklist(node);
+  const frontends = new Set([...Object.keys(world.blacklists_by_fe ?? {}), ...askedFrontends]);
+
+  return [...frontends].flatMap((frontend): BackendBlacklistEntry[] => {
+    const wasAsked = askedFrontends.includes(frontend);
+    const list = blacklistOfFrontend(world, frontend);
+    if (list === null) {
+      const mayHaveEntry = wasAsked && mayFrontendRun(world, frontend) && mayFrontendBeMember(world, frontend);
+      return mayHaveEntry ? [{ frontendAddress: frontend, addedBy: 'run' }] : [];
+    }
+
+    const entry = list.find(({ backend_id }) => backend_id === row.id);
+    if (entry === undefined) return [];
+    if (entry.automatic) return [{ frontendAddress: frontend, addedBy: 'starrocks' }];
+    return [{ frontendAddress: frontend, addedBy: wasAsked ? 'run' : 'person' }];
+  });
 }
 
 /** Returns the addresses of FEs that answer, but have not shown their list. */
@@ -90,11 +89,12 @@ export function withBlacklistEntry(
   id: string,
   entry: BlacklistEntry | null,
 ): World {
-  const changed = frontends.flatMap(frontend => {
-    const others = blacklistOfFrontend(world, frontend)?.filter(one => one.backend_id !== id);
-    return others === undefined ? [] : [[frontend, knownValue(entry === null ? others : [...others, entry])] as const];
+  const changedLists = frontends.flatMap(frontend => {
+    const otherEntries = blacklistOfFrontend(world, frontend)?.filter(({ backend_id }) => backend_id !== id);
+    if (otherEntries === undefined) return [];
+    return [[frontend, knownValue(entry === null ? otherEntries : [...otherEntries, entry])] as const];
   });
-  return changed.length === 0
-    ? world
-    : { ...world, blacklists_by_fe: { ...world.blacklists_by_fe, ...Object.fromEntries(changed) } };
+  if (changedLists.length === 0) return world;
+
+  return { ...world, blacklists_by_fe: { ...world.blacklists_by_fe, ...Object.fromEntries(changedLists) } };
 }

@@ -19,38 +19,42 @@ export function formerMetadataOf(machine: ObservedMachine, desired: ClusterJson)
 
 /** Returns what a bootstrap must know of these hosts of earlier commits. */
 export function factsOfFormerMachines(
-  former: readonly CompiledHost[],
+  formerHosts: readonly CompiledHost[],
   machines: World['hosts'],
   desired: ClusterJson,
 ): Pick<World, 'metadata_by_former_frontend' | 'former_members'> {
   const metadataOn = (address: string) =>
-    mapKnown(machines[address] ?? NOT_READ, one => formerMetadataOf(one, desired));
+    mapKnown(machines[address] ?? NOT_READ, machine => formerMetadataOf(machine, desired));
+
   return {
     metadata_by_former_frontend: Object.fromEntries(
-      former.flatMap(({ address, fe }) => (fe === null ? [] : [[address, metadataOn(address)]])),
+      formerHosts.flatMap(({ address, fe }) => (fe === null ? [] : [[address, metadataOn(address)]])),
     ),
-    former_members: former.flatMap(({ address }) => (hasNodes(findReachedMachine(machines, address)) ? address : [])),
+    former_members: formerHosts.flatMap(({ address }) =>
+      hasNodes(findReachedMachine(machines, address)) ? address : [],
+    ),
   };
 }
 
 export const formerFrontendsWithMetadata = ({ metadata_by_former_frontend = {} }: World): string[] =>
-  Object.entries(metadata_by_former_frontend).flatMap(([address, found]) =>
-    found.known && found.value === 'whole' ? address : [],
+  Object.entries(metadata_by_former_frontend).flatMap(([address, metadata]) =>
+    metadata.known && metadata.value === 'whole' ? address : [],
   );
 
-/** Returns those that may have metadata, each with the reason as one clause. A total loss looks the same. */
+/** Returns the former FEs that may have metadata, each with the reason as one clause. A total loss looks the same. */
 export const doubtfulFormerFrontends = ({
   metadata_by_former_frontend = {},
 }: World): { readonly address: string; readonly why: string }[] =>
-  Object.entries(metadata_by_former_frontend).flatMap(([address, found]) => {
-    if (!found.known) return { address, why: 'does not answer' };
-    return found.value === 'missing' ? { address, why: 'has an empty metadata folder' } : [];
+  Object.entries(metadata_by_former_frontend).flatMap(([address, metadata]) => {
+    if (!metadata.known) return { address, why: 'does not answer' };
+    return metadata.value === 'missing' ? { address, why: 'has an empty metadata folder' } : [];
   });
 
 /** Returns the warning before a bootstrap; [] if no former FE is in doubt. */
 export function secondClusterDangers(world: World): string[] {
   const doubts = doubtfulFormerFrontends(world).map(({ address, why }) => `${address} ${why}`);
   if (doubts.length === 0) return [];
+
   return [
     `Earlier commits have other FEs: ${doubts.join(', ')}. If their metadata still exists, this bootstraps a second, empty cluster. To keep the first one, put its machines back into cluster.yaml.`,
   ];

@@ -25,10 +25,11 @@ export function frontendsToAsk(desired: ClusterJson, hosts: World['hosts']): str
  * machine with a node may just as well describe another cluster, so the old machines are then left alone.
  */
 export function mayStillBeMember(desired: ClusterJson, hosts: World['hosts'], address: string): boolean {
-  const frontends = declaredFrontends(desired).map(one => findReachedMachine(hosts, one));
+  const frontends = declaredFrontends(desired).map(frontend => findReachedMachine(hosts, frontend));
   // A machine keeps its records when its FE is removed, and may get a new FE later.
   const inUse = frontends.filter(machine => hasFrontend(machine) || machine?.fe.metadata === 'whole');
   if (inUse.some(machine => machine?.fe.state.peers.includes(address))) return true;
+
   const areAllNew = inUse.length === 0 && !frontends.includes(undefined);
   return areAllNew && desired.hosts.some(host => hasNodes(findReachedMachine(hosts, host.address)));
 }

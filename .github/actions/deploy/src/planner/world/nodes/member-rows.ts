@@ -5,8 +5,10 @@ import { memoize } from '../memoize.ts';
 import type { World } from '../world.ts';
 import type { BackendRow, FrontendRow } from './status-rows.ts';
 
-export const nodeKindOfMember = (row: FrontendRow | BackendRow): string =>
-  'edit_log_port' in row ? 'FE' : row.is_compute_node === true ? 'compute node' : 'BE';
+export function nodeKindOfMember(row: FrontendRow | BackendRow): string {
+  if ('edit_log_port' in row) return 'FE';
+  return row.is_compute_node === true ? 'compute node' : 'BE';
+}
 
 /** The address and port by which the cluster knows the node. */
 export const memberEndpoint = (row: FrontendRow | BackendRow): string =>
@@ -60,43 +62,45 @@ export interface ExpectedMemberChanges {
 
 /** Compares the cluster's rows before a plan with those after all its steps have succeeded. */
 export function expectedMemberChanges(before: World, after: World): ExpectedMemberChanges {
-  const [was, is] = [rowsOf(before), rowsOf(after)];
-  const changes = [...new Set([...was.keys(), ...is.keys()])]
-    .map((row): MemberChange => ({ row, before: was.get(row) ?? null, after: is.get(row) ?? null }))
+  const textsBefore = memberTextsOf(before);
+  const textsAfter = memberTextsOf(after);
+
+  const changes = [...new Set([...textsBefore.keys(), ...textsAfter.keys()])]
+    .map((row): MemberChange => ({ row, before: textsBefore.get(row) ?? null, after: textsAfter.get(row) ?? null }))
     .filter(change => change.before !== change.after);
-  return { changes, unchanged: [...is].filter(([row, text]) => was.get(row) === text).length };
+  const unchangedRows = [...textsAfter].filter(([row, text]) => textsBefore.get(row) === text);
+  return { changes, unchanged: unchangedRows.length };
 }
 
-const rowsOf = ({ cluster }: World): ReadonlyMap<string, string> =>
-  new Map(
-    cluster.known
-      ? [
-          ...cluster.value.frontends.map(row => [`FE ${memberEndpoint(row)}`, describeFrontendRow(row)] as const),
-          ...cluster.value.backends.map(
-            row => [`${nodeKindOfMember(row)} ${memberEndpoint(row)}`, describeBackendRow(row)] as const,
-          ),
-        ]
-      : [],
-  );
+/** Returns the description of each member, by its `MemberChange.row`. */
+function memberTextsOf({ cluster }: World): ReadonlyMap<string, string> {
+  if (!cluster.known) return new Map();
+
+  const { frontends, backends } = cluster.value;
+  return new Map([
+    ...frontends.map(row => [`FE ${memberEndpoint(row)}`, describeFrontendRow(row)] as const),
+    ...backends.map(row => [`${nodeKindOfMember(row)} ${memberEndpoint(row)}`, describeBackendRow(row)] as const),
+  ]);
+}
 
 /**
  * Returns an FE's role and release as text. A leader is shown as a follower, because an election can happen any time.
  */
 const describeFrontendRow = ({ role, version }: FrontendRow): string =>
-  listed([role === 'OBSERVER' ? 'observer' : 'follower', release(version)]);
+  joinParts([role === 'OBSERVER' ? 'observer' : 'follower', releaseOf(version)]);
 
 const describeBackendRow = ({ version, location, system_decommissioned, is_compute_node }: BackendRow): string =>
-  listed([
+  joinParts([
     is_compute_node === true ? null : 'backend',
-    release(version),
+    releaseOf(version),
     location,
     system_decommissioned ? 'drained' : null,
   ]);
 
 /** Strips the build's commit from the version that StarRocks shows, because a plan knows only the release. */
-const release = (version: string | null): string | null => (version === null ? null : releaseWithoutBuild(version));
+const releaseOf = (version: string | null): string | null => (version === null ? null : releaseWithoutBuild(version));
 
-const listed = (parts: readonly (string | null)[]): string =>
+const joinParts = (parts: readonly (string | null)[]): string =>
   parts.filter(part => part !== null && part !== '').join(', ');
 
 /** The heartbeat columns of a row. */
@@ -143,14 +147,17 @@ const CLOCK_TOLERANCE_MS = 10_000;
  * @param started ISO 8601, by the clock of the node's machine
  * @param skews clock of the node's machine and of the leader's machine minus the runner's clock, in milliseconds
  */
-export const hasHeartbeatSince = (
+export function hasHeartbeatSince(
   { last_heartbeat }: HeartbeatColumns,
   started: string,
   skews: { readonly nodeSkewMs: number; readonly leaderSkewMs: number },
-): boolean =>
-  last_heartbeat !== null &&
-  parseStarRocksTime(last_heartbeat) - skews.leaderSkewMs - (Date.parse(started) - skews.nodeSkewMs) >
-    CLOCK_TOLERANCE_MS;
+): boolean {
+  if (last_heartbeat === null) return false;
+
+  const heartbeatMs = parseStarRocksTime(last_heartbeat) - skews.leaderSkewMs;
+  const startMs = Date.parse(started) - skews.nodeSkewMs;
+  return heartbeatMs - startMs > CLOCK_TOLERANCE_MS;
+}
 
 /**
  * Whether the container has started again, and the leader's row does not show that yet. Both times are by the node's

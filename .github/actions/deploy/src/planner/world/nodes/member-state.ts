@@ -20,8 +20,8 @@ export const isShownAlive = (row: FrontendRow | BackendRow | null): boolean => r
 
 /** Whether the leader shows the member alive, and has missed none of its recent heartbeats. */
 export function hasRecentHeartbeat(rows: ClusterStatusRows | null, row: FrontendRow | BackendRow): boolean {
-  const all = 'edit_log_port' in row ? rows?.frontends : rows?.backends;
-  return row.alive && !missesHeartbeats(row, newestHeartbeat(all ?? []));
+  const rowsOfKind = 'edit_log_port' in row ? rows?.frontends : rows?.backends;
+  return row.alive && !missesHeartbeats(row, newestHeartbeat(rowsOfKind ?? []));
 }
 
 /** Whether the FE's process may still be running. An FE that does not answer still keeps its blacklist. */
@@ -47,6 +47,7 @@ export function unaskedLivingFrontends(frontends: readonly JudgedNode[], rows: r
     hasRowOfOtherName(rows, address => frontends.some(({ host }) => host.address === address));
   const seemsAlive = (node: JudgedNode): boolean =>
     rows.find(row => row.host === node.host.address)?.alive ?? (mayHaveOtherName() && !isDown(node));
+
   return frontends.filter(node => node.answersRequests === null && seemsAlive(node));
 }
 
@@ -54,17 +55,21 @@ export function unaskedLivingFrontends(frontends: readonly JudgedNode[], rows: r
  * Whether a BE has lost a disk, or a killed run has blacklisted one, or a silent machine could hide either. No other BE
  * may then stop until all replicas are rebuilt.
  */
-export const mayLackReplicasForAWhile = (world: World): boolean =>
-  backendsWithEmptiedFolder(world).length > 0 ||
-  (world.cluster.known ? world.cluster.value.backends : []).some(({ host, alive, tablet_num, is_compute_node }) => {
+export function mayLackReplicasForAWhile(world: World): boolean {
+  if (backendsWithEmptiedFolder(world).length > 0) return true;
+
+  const rows = world.cluster.known ? world.cluster.value.backends : [];
+  return rows.some(({ host, alive, tablet_num, is_compute_node }) => {
     const machine = world.hosts[host];
     if (machine === undefined || is_compute_node === true) return false;
     if (!machine.known) return machine !== IN_MAINTENANCE;
+
     const backends = Object.values(machine.value.be);
     // A reinstalled machine has lost the record of its folders too.
-    if (!alive && tablet_num > 0 && backends.every(data => data?.storage === 'empty')) return true;
-    return backends.some(data => data?.blacklisted_on_fes !== undefined);
+    const seemsReinstalled = !alive && tablet_num > 0 && backends.every(data => data?.storage === 'empty');
+    return seemsReinstalled || backends.some(data => data?.blacklisted_on_fes !== undefined);
   });
+}
 
 export const backendsWithEmptiedFolder = ({ hosts }: World): string[] =>
   [...reachedMachines(hosts)].flatMap(([address, { be }]) =>
@@ -79,20 +84,25 @@ export const backendsWithEmptiedFolder = ({ hosts }: World): string[] =>
  */
 export function findTraceOfCluster(address: string, machine: ObservedMachine, founderAddress: string): string | null {
   const { fe, be, containers } = machine;
-  const founding = address === founderAddress && fe.state.founding && fe.state.joined_cluster_id === null;
-  if (!founding) {
+
+  const isOwnBootstrap = address === founderAddress && fe.state.founding && fe.state.joined_cluster_id === null;
+  if (!isOwnBootstrap) {
     if (fe.metadata !== 'empty') return `${address} has FE metadata`;
     if (fe.state.joined_cluster_id !== null)
       return `${address} was a member of a cluster (${fe.state.joined_cluster_id || 'id unknown'})`;
     if (fe.state.joining) return `${address} was joining a cluster`;
     if (fe.state.peers.length > 0) return `${address} has met the FEs ${fe.state.peers.join(', ')}`;
   }
+
   for (const [service, data] of Object.entries(be)) {
     if (data !== undefined && (data.storage !== 'empty' || data.joined_cluster_id !== null)) {
       return `the storage of ${service} on ${address} belongs to a cluster (${data.cluster_id ?? data.joined_cluster_id})`;
     }
   }
-  const runs = containers.some(container => container.service === 'starrocks-fe' && container.state === 'running');
-  if (runs && address !== founderAddress) return `an FE runs on ${address}`;
+
+  const runsFrontend = containers.some(
+    container => container.service === 'starrocks-fe' && container.state === 'running',
+  );
+  if (runsFrontend && address !== founderAddress) return `an FE runs on ${address}`;
   return null;
 }

@@ -89,17 +89,18 @@ export const replaceGoneMachine = (host: string): Advice =>
 
 /**
  * Returns the ways out for a declared machine that is unreachable or in maintenance.
- * @param v shows whether the machine has answered; not needed for one in maintenance
+ * @param view shows whether the machine has answered; not needed for one in maintenance
  */
-export function adviceForAbsentMachine({ address: host, maintenance }: CompiledHost, v?: ClusterView): Advice {
+export function adviceForAbsentMachine({ address: host, maintenance }: CompiledHost, view?: ClusterView): Advice {
   const bringBack = byHand('reconnect', `bring ${host} back`, { host });
   const endMaintenance = worded(
     { edit: 'set', key: 'maintenance', value: false, host },
     'remove its `maintenance: true`',
   );
+
   return anyOf(
     maintenance ? way`${bringBack}, ${endMaintenance}, and ${DEPLOY}.` : way`${bringBack}, and ${RUN_AGAIN}.`,
-    maintenance || isMachineSilent(v?.world.hosts[host]) ? replaceGoneMachine(host) : null,
+    maintenance || isMachineSilent(view?.world.hosts[host]) ? replaceGoneMachine(host) : null,
   );
 }
 
@@ -111,36 +112,42 @@ export const unblacklistStatement = (node: BeNode): RemedyPhrase =>
   );
 
 /** Returns the ways out for the first of these members that does not do its work; null if all do. */
-export function adviceForUnhealthyMember(v: ClusterView, nodes: readonly (FeNode | BeNode)[]): Advice | null {
+export function adviceForUnhealthyMember(view: ClusterView, nodes: readonly (FeNode | BeNode)[]): Advice | null {
   for (const node of nodes) {
-    const advice = node.row === null ? null : adviceForMember(v, node);
+    const advice = node.row === null ? null : adviceForMember(view, node);
     if (advice !== null) return advice;
   }
   return null;
 }
 
 /** For an FE that cannot join until the other followers have a quorum. */
-export function adviceForOtherFrontends(v: ClusterView, node: FeNode): Advice {
-  const others = allFrontends(v).filter(one => one !== node);
-  return adviceForUnhealthyMember(v, others) ?? DIAGNOSE;
+export function adviceForOtherFrontends(view: ClusterView, node: FeNode): Advice {
+  const otherFrontends = allFrontends(view).filter(frontend => frontend !== node);
+  return adviceForUnhealthyMember(view, otherFrontends) ?? DIAGNOSE;
 }
 
-function adviceForMember(v: ClusterView, node: FeNode | BeNode): Advice | null {
+function adviceForMember(view: ClusterView, node: FeNode | BeNode): Advice | null {
   const { address: host } = node.host;
-  const stays = [...v.frontends, ...v.backends].includes(node);
+  const stays = [...view.frontends, ...view.backends].includes(node);
+
   if (!isServing(node)) {
-    if (stays) return node.machine === null ? adviceForAbsentMachine(node.host, v) : DIAGNOSE;
+    if (stays) return node.machine === null ? adviceForAbsentMachine(node.host, view) : DIAGNOSE;
     if (!isFrontend(node) && node.row?.system_decommissioned === true) return adviceForDrain(node);
     return anyOf(
       reviveLeavingNode(node),
       way`Or ${worded({ edit: 'add-host' }, 'add a machine')} to take over from it, and ${DEPLOY}.`,
     );
   }
+
   if (isFrontend(node)) {
-    const failed = whyNodeDoesNotCount(v, node);
-    return failed && anyOf(failed.message, adviceAt(host, failed.check.advice));
+    const failure = whyNodeDoesNotCount(view, node);
+    return failure && anyOf(failure.message, adviceAt(host, failure.check.advice));
   }
-  return blacklistEntriesForBackend(v.world, node).some(({ addedBy }) => addedBy === 'person')
+
+  const isBlacklistedByPerson = blacklistEntriesForBackend(view.world, node).some(
+    ({ addedBy }) => addedBy === 'person',
+  );
+  return isBlacklistedByPerson
     ? way`If ${node.key} may work again, send ${unblacklistStatement(node)} to each FE, and ${RUN_AGAIN}.`
     : null;
 }
@@ -156,10 +163,14 @@ export function adviceForForeignData(node: ClusterNode): Advice {
   const { host, service } = node;
   const folders = (...uses: readonly string[]) =>
     service.folders.flatMap(folder => (uses.includes(folder.use) ? folder.host : []));
-  const members = [serviceStateFolder(host, service.name), ...folders('state-copy')].map(state => `${state}/member`);
-  const paths = joinWithAnd([...folders('meta', 'storage'), ...members]);
+  const memberFiles = [serviceStateFolder(host, service.name), ...folders('state-copy')].map(
+    state => `${state}/member`,
+  );
+  const paths = joinWithAnd([...folders('meta', 'storage'), ...memberFiles]);
+
   const stop = isDown(node) ? '' : phrase`${command('stop', placeOfNode(node))}, and then `;
   const check = 'Check that disk and machine are the right ones.';
+
   return anyOf(
     canRejoin(node)
       ? way`${check} If nobody needs that data, run ${stop}${rejoinCommand(node, 'foreign')}: it moves the data aside.`
@@ -170,9 +181,10 @@ export function adviceForForeignData(node: ClusterNode): Advice {
 
 export const ADD_MACHINE_FOR_DRAIN = way`If the other BEs are too few for a table, ${worded({ edit: 'add-host' }, 'add a machine')}.`;
 
-/** For a run that has not looked what holds the drain. `explainDrain` is for one that has. */
+/** For a run that has not examined why the drain is stuck. A run that has examined it uses `explainDrain`. */
 export function adviceForDrain(node: BeNode): Advice {
   if (holdsNoTablets(node)) return way`${DEPLOY} again: that removes the ${nodeNounOf(node.service.name)}.`;
+
   const works = seemsToServe(node);
   return anyOf(
     {

@@ -106,6 +106,7 @@ export function nodeStateOf(node: ObservedNode, surroundings: Surroundings): Nod
   const mustReport = row !== null && 'tablet_num' in row && !surroundings.needsNoTabletReport;
   const process = processStateOf(node, surroundings);
   const wasStoppedInLoop = surroundings.hasRunStoppedNodes && PROVES[process] === 'down' && wasRestartedOften(node);
+
   return {
     process,
     data: dataStateOf(node, surroundings),
@@ -165,14 +166,17 @@ export const awaitsFirstHeartbeat = ({ row }: ObservedNode): boolean => row?.las
  * Returns the FEs that work by Docker's account, but not at the declared query port. Returns [] if any running FE may
  * answer there, because a single silent FE may have exited before Docker noticed.
  */
-export function frontendsAtOtherQueryPort<N extends ObservedNode & { service: FeService }>(
-  all: readonly N[],
+export function frontendsAtOtherQueryPort<Node extends ObservedNode & { service: FeService }>(
+  frontends: readonly Node[],
   ports: Pick<FeService['ports'], 'http_port' | 'query_port'>,
-): N[] {
-  const running = all.filter(isContainerRunning);
+): Node[] {
+  const running = frontends.filter(isContainerRunning);
   if (running.some(node => node.answersRequests !== false)) return [];
+
   return running.filter(({ machine, container, service: { name } }) => {
-    const listensOn = (port: number) => machine?.listeners.some(one => one.port === port && one.service === name);
+    const listensOn = (port: number) =>
+      machine?.listeners.some(listener => listener.port === port && listener.service === name);
+
     // Without Docker's health check, the HTTP port is the witness: an FE opens it together with the query port.
     const works = container?.health === 'healthy' || (container?.health === 'none' && listensOn(ports.http_port));
     // An FE that listens on the declared port may be silent because the majority was just lost.
@@ -258,11 +262,13 @@ function processStateOf(node: ObservedNode, surroundings: Surroundings): Process
     if (!isConfirmedByLeader(node, surroundings) || emptiedStorageFolders(node).length > 0) return 'answering';
     return machine === null ? 'serving-unseen' : 'serving';
   }
+
   if (machine === null) return row?.alive === false ? 'dead' : 'unknown';
   if (container === null) return 'absent';
   if (!isRunningOrRestarting(node)) return 'stopped';
-  if (isContainerRunning(node) && (answersRequests === null || !isFailureConfirmed(node, surroundings)))
-    return 'unknown';
+
+  const mayWork = isContainerRunning(node) && (answersRequests === null || !isFailureConfirmed(node, surroundings));
+  if (mayWork) return 'unknown';
   return wasRestartedOften(node) ? 'crash-looping' : 'not-ready';
 }
 
@@ -272,9 +278,11 @@ function isConfirmedByLeader(node: ObservedNode, surroundings: Surroundings): bo
   const { hasRecentHeartbeat, earlierStartTime } = surroundings;
   if (row === null || !hasRecentHeartbeat) return false;
   if ('join' in row && !row.join) return false;
+
   if (earlierStartTime === null) return true;
   // Alive and Join stay true through a whole restart (seen on a real FE): only a newer start time says that the node is
   // back. It comes with the answer to a heartbeat, and is by the node's clock: the leader's may be behind it.
+
   const start = reportedStartTime(row);
   return (start !== null && start > earlierStartTime) || hasHeartbeatSinceStart(node, surroundings);
 }
@@ -286,6 +294,7 @@ function isConfirmedByLeader(node: ObservedNode, surroundings: Surroundings): bo
 function hasHeartbeatSinceStart({ container, machine, row }: ObservedNode, { leaderMachine }: Surroundings): boolean {
   if (container === null || machine === null || row === null || leaderMachine === null) return false;
   const skews = { nodeSkewMs: machine.clock_skew_ms, leaderSkewMs: leaderMachine.clock_skew_ms };
+
   return hasHeartbeatSince(row, container.started_at, skews);
 }
 
@@ -297,10 +306,13 @@ function hasHeartbeatSinceStart({ container, machine, row }: ObservedNode, { lea
 function isFailureConfirmed(node: ObservedNode, { hasRecentHeartbeat }: Surroundings): boolean {
   const { container, row, machine, service } = node;
   if (container === null || container.health === 'healthy') return false;
+
   const isUnheard = row === null || isRestartUnseenByLeader(container.started_at, reportedStartTime(row));
   if (container.health !== 'none') return isUnheard || !hasRecentHeartbeat;
   if (row?.alive === false) return true;
-  return isUnheard && wasRestartedOften(node) && !machine?.listeners.some(one => one.service === service.name);
+  return (
+    isUnheard && wasRestartedOften(node) && !machine?.listeners.some(listener => listener.service === service.name)
+  );
 }
 
 /** If several states apply, the first one in this function counts. */
@@ -308,14 +320,18 @@ function dataStateOf(node: ObservedNode, { clusterId }: Surroundings): DataState
   const { machine, service } = node;
   if (machine === null) return 'unknown';
   if (misplacedFoldersOf(node).length > 0) return 'misplaced';
+
   // Without a leader, the data must have the id with which the node last ran.
-  if (![null, '', clusterId ?? memberClusterIdOf(node)].includes(clusterIdOf(node))) return 'foreign';
+  const acceptedIds = [null, '', clusterId ?? memberClusterIdOf(node)];
+  if (!acceptedIds.includes(clusterIdOf(node))) return 'foreign';
+
   const incomplete = service.kind === 'fe' ? incompleteMetadata(node, machine) : incompleteStorage(node, machine);
   return incomplete ?? (olderFolderOf(node) === null ? 'current' : 'older');
 }
 
 function incompleteMetadata(node: ObservedNode, { fe }: ObservedMachine): DataState | null {
   if (fe.metadata === 'empty') return 'empty';
+
   const isUnfinished = node.answersRequests !== true && (fe.metadata === 'partial' || fe.state.joining);
   if (!isUnfinished) return null;
   // The start script refuses the metadata of an interrupted attempt, and then waits.
@@ -325,6 +341,7 @@ function incompleteMetadata(node: ObservedNode, { fe }: ObservedMachine): DataSt
 function incompleteStorage(node: ObservedNode, { be }: ObservedMachine): DataState | null {
   const { storage = 'empty', joined_cluster_id = null } = be[node.service.name] ?? {};
   const isEmpty = storage === 'empty';
+
   if (unmountedStorageFolders(node).length > 0) return 'unmounted';
   const hadData = emptiedStorageFolders(node).length > 0 || (isEmpty && joined_cluster_id !== null);
   if (hadData) return isEmpty ? 'lost' : 'partly-lost';
@@ -333,7 +350,7 @@ function incompleteStorage(node: ObservedNode, { be }: ObservedMachine): DataSta
 }
 
 export const misplacedFoldersOf = ({ machine, service }: NodeOnMachine): readonly MisplacedFolder[] =>
-  machine?.misplaced_folders?.filter(one => one.service === service.name) ?? [];
+  machine?.misplaced_folders?.filter(folder => folder.service === service.name) ?? [];
 
 /** Whether the BE works with its folders, and they do not have its id yet. */
 export const hasUnclaimedFolders = (node: JudgedNode): boolean =>
@@ -346,6 +363,7 @@ export const hasUnclaimedFolders = (node: JudgedNode): boolean =>
 export function emptiedStorageFolders({ machine, service }: ObservedNode): readonly string[] {
   const data = machine?.be[service.name];
   if (data?.lost_folders !== undefined) return data.lost_folders.map(({ path }) => path);
+
   // If the machine has recorded only that the BE was a member, and all storage is empty, every folder counts as lost.
   const isEmptied = data?.storage === 'empty' && data.joined_cluster_id !== null;
   return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
@@ -391,11 +409,15 @@ const MAX_IDLE_SECONDS = 60;
 export function olderFolderOf(node: ObservedNode): Omit<PossiblyOlderFolder, 'evidence'> | null {
   const { machine, service, row } = node;
   const data = service.kind === 'fe' ? machine?.fe : machine?.be[service.name];
+
   for (const { path, evidence, epoch_seconds } of data?.possibly_older_folders ?? []) {
     if (evidence === 'stamp') return { path, epoch_seconds };
-    const heard = parseStarRocksTime(row?.last_heartbeat ?? '') / 1000;
-    if (isAtRest(node) && heard - epoch_seconds > MAX_IDLE_SECONDS) return { path, epoch_seconds: heard };
+
+    const heartbeatSeconds = parseStarRocksTime(row?.last_heartbeat ?? '') / 1000;
+    if (isAtRest(node) && heartbeatSeconds - epoch_seconds > MAX_IDLE_SECONDS)
+      return { path, epoch_seconds: heartbeatSeconds };
   }
+
   return null;
 }
 

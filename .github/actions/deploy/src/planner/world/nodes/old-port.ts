@@ -6,7 +6,7 @@ type PortName = FePortName | BePortName;
 /** Deleting the new port's line is not enough, because a node without one keeps the port that generated/ has. */
 export function howToPutPortBack(name: PortName, port: number | null): string {
   const line = port === null ? `it as \`${name}\`` : `\`${name}: ${port}\``;
-  const block = fePortNames.some(one => one === name) ? 'defaults.ports' : 'ports';
+  const block = fePortNames.some(fePortName => fePortName === name) ? 'defaults.ports' : 'ports';
   return `put the old port back by writing ${line} under \`${block}\``;
 }
 

@@ -105,10 +105,11 @@ export const dataPathsOf = ({ service }: Pick<ServicePlacement, 'service'>): str
 
 /** Returns where the machine has the metadata and the state copy of an FE, or would have them if it had an FE. */
 export function frontendFoldersOf({ fe, fe_meta, deploy_dir }: CompiledHost): { meta: string; stateCopy: string } {
-  const declared = (use: string) => fe?.folders.find(folder => folder.use === use)?.host;
+  const declaredFolder = (use: string) => fe?.folders.find(folder => folder.use === use)?.host;
   return {
-    meta: declared('meta') ?? fe_meta ?? `${deploy_dir}/data/fe/meta`,
-    stateCopy: declared('state-copy') ?? (fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`),
+    meta: declaredFolder('meta') ?? fe_meta ?? `${deploy_dir}/data/fe/meta`,
+    stateCopy:
+      declaredFolder('state-copy') ?? (fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`),
   };
 }
 
@@ -124,7 +125,7 @@ export const undeclaredStorageFolders = (
         .map(([, folder]) => folder);
 
 export const servicePlacementsOf = memoize((hosts: readonly CompiledHost[]): ServicePlacements => {
-  const at = <S extends FeService | BeService | AuxiliaryService>(
+  const placementOf = <S extends FeService | BeService | AuxiliaryService>(
     host: CompiledHost,
     service: S,
   ): ServicePlacement<S> => ({
@@ -132,13 +133,15 @@ export const servicePlacementsOf = memoize((hosts: readonly CompiledHost[]): Ser
     service,
     key: nodeKey(host.address, service.name),
   });
-  const frontends = hosts.flatMap(host => (host.fe === null ? [] : [at(host, host.fe)]));
-  const backends = hosts.flatMap(host => host.be.map(be => at(host, be)));
+
+  const frontends = hosts.flatMap(host => (host.fe === null ? [] : [placementOf(host, host.fe)]));
+  const backends = hosts.flatMap(host => host.be.map(be => placementOf(host, be)));
+
   return {
     frontends,
     backends,
     nodes: [...frontends, ...backends],
-    tools: hosts.flatMap(host => (host.tools ?? []).map(tool => at(host, tool))),
+    tools: hosts.flatMap(host => (host.tools ?? []).map(tool => placementOf(host, tool))),
     frontendsByHost: groupBy(frontends, place => place.host.address),
     backendsByHost: groupBy(backends, place => place.host.address),
   };
@@ -173,20 +176,19 @@ export const asLeavingHost = (
 ): CompiledHost => ({ ...(declared ?? { ...earlier, maintenance: false }), ...services });
 
 /** Names the kind of a node in a message. */
-export const nodeNounOf = (service: string | null): 'FE' | 'BE' | 'compute node' =>
-  service === 'starrocks-fe' ? 'FE' : service === 'starrocks-cn' ? 'compute node' : 'BE';
+export function nodeNounOf(service: string | null): 'FE' | 'BE' | 'compute node' {
+  if (service === 'starrocks-fe') return 'FE';
+  return service === 'starrocks-cn' ? 'compute node' : 'BE';
+}
 
 /** Returns `BEs`, `compute nodes`, or both, for steps or nodes. */
-export const backendsNounOf = (
+export function backendsNounOf(
   nodes: readonly { readonly service: string | { readonly name: string } | null }[],
-): string =>
-  [
-    ...new Set(
-      nodes.map(({ service }) => `${nodeNounOf(typeof service === 'string' ? service : (service?.name ?? null))}s`),
-    ),
-  ]
-    .sort()
-    .join(' and ');
+): string {
+  const serviceNames = nodes.map(({ service }) => (typeof service === 'string' ? service : (service?.name ?? null)));
+  const nouns = new Set(serviceNames.map(name => `${nodeNounOf(name)}s`));
+  return [...nouns].sort().join(' and ');
+}
 
 /** Counts nodes by their service names, as in `3 FEs and 1 compute node`. */
 export const countNodesByNoun = (services: readonly (string | null)[]): string =>

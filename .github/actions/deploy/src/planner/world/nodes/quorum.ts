@@ -87,9 +87,11 @@ export class Quorum {
 /** Whether so many voters keep a leader while one of them is down. */
 export const canSpareOneOf = (voters: number): boolean => voters - 1 >= majority(voters);
 
-export const quorumOf = memoize((v: ClusterView): Quorum => {
-  if (v.rows !== null) return quorumByLeader(v, v.rows.frontends);
-  return allFrontends(v).some(node => namedRoleOf(v, node) !== undefined) ? quorumByRoles(v) : quorumByMachines(v);
+export const quorumOf = memoize((view: ClusterView): Quorum => {
+  if (view.rows !== null) return quorumByLeader(view, view.rows.frontends);
+
+  const hasNamedRoles = allFrontends(view).some(node => namedRoleOf(view, node) !== undefined);
+  return hasNamedRoles ? quorumByRoles(view) : quorumByMachines(view);
 });
 
 /** Returns the quorum by a leader's rows alone, for code that has no view. `isUp` says which voters may vote. */
@@ -103,13 +105,14 @@ export const quorumOfRows = (rows: readonly FrontendRow[], isUp: (row: FrontendR
 export const namedRoleOf = ({ world }: ClusterView, { key }: FeNode): FrontendRow['role'] | undefined =>
   errorAnswerOf(world, key)?.role;
 
-const voteOfServing = (v: ClusterView, node: FeNode): Vote =>
-  whyNodeDoesNotCount(v, node) === null ? 'fit' : 'serving';
+const voteOfServing = (view: ClusterView, node: FeNode): Vote =>
+  whyNodeDoesNotCount(view, node) === null ? 'fit' : 'serving';
 
-function quorumByLeader(v: ClusterView, rows: readonly FrontendRow[]): Quorum {
+function quorumByLeader(view: ClusterView, rows: readonly FrontendRow[]): Quorum {
   const voters = rows.filter(isVoter).map((row): Voter => {
-    const node = allFrontends(v).find(one => one.row === row) ?? null;
-    if (node !== null && isServing(node)) return { address: row.host, node, vote: voteOfServing(v, node) };
+    const node = allFrontends(view).find(frontend => frontend.row === row) ?? null;
+    if (node !== null && isServing(node)) return { address: row.host, node, vote: voteOfServing(view, node) };
+
     const isSilent = node === null ? !row.alive : isDownOrDead(node);
     return { address: row.host, node, vote: isSilent ? 'none' : 'possible' };
   });
@@ -117,15 +120,16 @@ function quorumByLeader(v: ClusterView, rows: readonly FrontendRow[]): Quorum {
 }
 
 /** Every FE that may be a follower counts as a voter. One too many only makes the quorum larger. */
-function quorumByRoles(v: ClusterView): Quorum {
-  const followers = allFrontends(v).filter(
-    node => (namedRoleOf(v, node) ?? node.machine?.fe.role) !== 'OBSERVER' && !wasNodeNeverDeployed(node),
+function quorumByRoles(view: ClusterView): Quorum {
+  const followers = allFrontends(view).filter(
+    node => (namedRoleOf(view, node) ?? node.machine?.fe.role) !== 'OBSERVER' && !wasNodeNeverDeployed(node),
   );
-  const listed = allFrontends(v).flatMap(node => node.machine?.fe.state.peers ?? []);
-  const voters = [...new Set([...followers.map(({ host }) => host.address), ...listed])].map((address): Voter => {
+  const listedPeers = allFrontends(view).flatMap(node => node.machine?.fe.state.peers ?? []);
+  const addresses = new Set([...followers.map(({ host }) => host.address), ...listedPeers]);
+  const voters = [...addresses].map((address): Voter => {
     const node = followers.find(({ host }) => host.address === address) ?? null;
-    const hasLeader = node !== null && namedRoleOf(v, node) !== undefined;
-    return { address, node, vote: hasLeader ? voteOfServing(v, node) : 'possible' };
+    const hasLeader = node !== null && namedRoleOf(view, node) !== undefined;
+    return { address, node, vote: hasLeader ? voteOfServing(view, node) : 'possible' };
   });
   return new Quorum('roles', voters);
 }
@@ -134,26 +138,30 @@ function quorumByRoles(v: ClusterView): Quorum {
  * Returns who could elect a leader after a start. A vote is `possible` if the follower has its current metadata, at the
  * address at which it voted. The saved lists add the voters whose machines were replaced or reinstalled.
  */
-export function quorumByMachines(v: ClusterView, calledLost = NOBODY): Quorum {
-  const all = allFrontends(v);
-  const [current, listed] = [frontendsWithCurrentMetadata(v), listedFollowers(v, calledLost)];
+export function quorumByMachines(view: ClusterView, calledLost = NOBODY): Quorum {
+  const frontends = allFrontends(view);
+  const current = frontendsWithCurrentMetadata(view);
+  const listed = listedFollowers(view, calledLost);
+
   const wasMember = (node: FeNode): boolean => {
     if (current.includes(node)) return true;
     if (node.machine === null) return current.length === 0 || listed.has(node.host.address);
     // A clone has the records of its original.
-    if (findOriginal(v, node) !== null) return listed.has(node.host.address);
+    if (findOriginal(view, node) !== null) return listed.has(node.host.address);
     // An observer that has bootstrapped a second cluster is a follower only there.
-    if (node.service.role === 'observer' && isOutnumberedByOtherCluster(v, node)) return false;
+    if (node.service.role === 'observer' && isOutnumberedByOtherCluster(view, node)) return false;
     // A deploy has removed this FE, and has yet to update the lists.
-    if (v.leavingFrontends.includes(node) && node.container === null) return false;
+    if (view.leavingFrontends.includes(node) && node.container === null) return false;
     // An FE that was removed earlier has kept only its record. If it has joined again, the others list it.
     const seemsRemoved = current.length > 0 && node.container === null && hasEmptyFolders(node);
     return listed.has(node.host.address) || (hasMembershipRecord(node) && !seemsRemoved);
   };
-  const hasMovedAway = ({ host }: FeNode): boolean => all.some(node => movedFrom(v, node) === host.address);
-  const ready = survivorsOf(v, calledLost).filter(node => current.includes(node) && formerAddress(node) === null);
-  const members = all.filter(node => votesByMetadata(node) && wasMember(node) && !hasMovedAway(node));
-  const undeclared = [...listed].filter(address => all.every(({ host }) => host.address !== address));
+
+  const hasMovedAway = ({ host }: FeNode): boolean => frontends.some(node => movedFrom(view, node) === host.address);
+  const ready = survivorsOf(view, calledLost).filter(node => current.includes(node) && formerAddress(node) === null);
+  const members = frontends.filter(node => votesByMetadata(node) && wasMember(node) && !hasMovedAway(node));
+  const undeclared = [...listed].filter(address => frontends.every(({ host }) => host.address !== address));
+
   return new Quorum('machines', [
     ...members.map(
       (node): Voter => ({ address: node.host.address, node, vote: ready.includes(node) ? 'possible' : 'none' }),
@@ -163,7 +171,7 @@ export function quorumByMachines(v: ClusterView, calledLost = NOBODY): Quorum {
 }
 
 /** For a cluster without a leader: whether a start of all other followers could elect one. */
-export const canElectLeaderWithout = (v: ClusterView, absent: readonly FeNode[]): boolean =>
-  quorumOf(v)
+export const canElectLeaderWithout = (view: ClusterView, absent: readonly FeNode[]): boolean =>
+  quorumOf(view)
     .without(...absent)
     .holdsWith('possible');

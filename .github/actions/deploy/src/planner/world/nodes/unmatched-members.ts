@@ -56,10 +56,12 @@ export function withBackendAddressesFromConfig(
 ): ClusterStatusRows {
   const places = servicePlacementsOf(hosts);
   const isTaken = (host: string, port: number) => rows.backends.some(row => isBackendAt(row, { host, port }));
+
   const backends = rows.backends.map((row): BackendRow => {
     const { host: registered, heartbeat_port: port } = row;
     if (row.is_compute_node === true || backendPlacementOf(places, row) !== undefined) return row;
-    const found = places.backends.filter(
+
+    const candidates = places.backends.filter(
       ({ host, service }) =>
         !isComputeService(service) &&
         service.ports.heartbeat_service_port === port &&
@@ -67,12 +69,14 @@ export function withBackendAddressesFromConfig(
         resolvedIpOf(rows, host.address) !== undefined &&
         resolvedIpOf(rows, host.address) === resolvedIpOf(rows, registered),
     );
-    const [one, ...more] = found;
-    return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered_host: registered };
+    const [match] = candidates;
+    if (match === undefined || candidates.length > 1) return row;
+    return { ...row, host: match.host.address, registered_host: registered };
   });
+
   // If two rows now have the same address and port, return the original rows, so that a person sees the duplicate.
-  const owners = backends.map(memberEndpoint);
-  return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
+  const endpoints = backends.map(memberEndpoint);
+  return new Set(endpoints).size === endpoints.length ? { ...rows, backends } : rows;
 }
 
 type Address = Parameters<typeof isBackendAt>[1];
@@ -81,8 +85,10 @@ type Address = Parameters<typeof isBackendAt>[1];
 export function statementWithRegisteredAddress<
   S extends { readonly kind: string; readonly node?: Address } & Partial<Address>,
 >(statement: S, { backends }: Pick<ClusterStatusRows, 'backends'>): S {
-  const nameOf = (one: Address): string => backends.find(row => isBackendAt(row, one))?.registered_host ?? one.host;
+  const nameOf = (address: Address): string =>
+    backends.find(row => isBackendAt(row, address))?.registered_host ?? address.host;
   const { node, host, port } = statement;
+
   if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
   return host === undefined || port === undefined ? statement : { ...statement, host: nameOf({ host, port }) };
 }
@@ -101,38 +107,43 @@ export interface MemberRegisteredByHostName extends Advice {
 }
 
 /** Returns the rows of declared nodes that are registered under a host name. */
-export const membersRegisteredByHostName = memoize((v: ClusterView): readonly MemberRegisteredByHostName[] => {
-  const { rows } = v;
+export const membersRegisteredByHostName = memoize((view: ClusterView): readonly MemberRegisteredByHostName[] => {
+  const { rows } = view;
   if (rows === null) return [];
-  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
+
+  const declaredRows = new Set<object | null>(allFrontends(view).map(node => node.row));
   const frontends = rows.frontends
-    .filter(row => usesHostNames(v, row) && !own.has(row))
+    .filter(row => usesHostNames(view, row) && !declaredRows.has(row))
     .map(row => ({
       row,
-      candidateNodes: v.frontends.filter(
-        node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(v, node, row),
+      candidateNodes: view.frontends.filter(
+        node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(view, node, row),
       ),
     }));
-  const backends = undeclaredBackendMembers(v)
-    .filter(row => usesHostNames(v, row))
+
+  const backends = undeclaredBackendMembers(view)
+    .filter(row => usesHostNames(view, row))
     .map(row => ({
       row,
-      candidateNodes: v.backends.filter(
+      candidateNodes: view.backends.filter(
         node =>
           node.service.ports.heartbeat_service_port === row.heartbeat_port &&
           isComputeNode(node) === (row.is_compute_node === true) &&
-          mayBeRowOf(v, node, row),
+          mayBeRowOf(view, node, row),
       ),
     }));
-  const all: readonly Claim[] = [...frontends, ...backends].filter(({ candidateNodes }) => candidateNodes.length > 0);
-  return all.map(claim => {
+
+  const claims: readonly Claim[] = [...frontends, ...backends].filter(
+    ({ candidateNodes }) => candidateNodes.length > 0,
+  );
+  return claims.map(claim => {
     const isCertain =
       claim.candidateNodes.length === 1 &&
-      all.filter(one => one.candidateNodes.some(node => claim.candidateNodes.includes(node))).length === 1;
+      claims.filter(rival => rival.candidateNodes.some(node => claim.candidateNodes.includes(node))).length === 1;
     return {
       ...claim,
-      mustBeDropped: !mayBeRunning(claim) && !canRename(v, claim.row),
-      ...textOf(v, claim, isCertain),
+      mustBeDropped: !mayBeRunning(claim) && !canRename(view, claim.row),
+      ...describeClaim(view, claim, isCertain),
     };
   });
 });
@@ -144,8 +155,8 @@ const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | Backend
 type Claim = Pick<MemberRegisteredByHostName, 'row' | 'candidateNodes'>;
 
 /** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
-export const machineAddressOfMember = ({ row, candidateNodes: [first, ...more] }: Claim): string =>
-  first === undefined || more.length > 0 ? row.host : first.host.address;
+export const machineAddressOfMember = ({ row, candidateNodes: [first, ...otherNodes] }: Claim): string =>
+  first === undefined || otherNodes.length > 0 ? row.host : first.host.address;
 
 /**
  * Whether the node is alive or answers directly. A running node looks dead if the leader cannot reach it by its name.
@@ -156,17 +167,20 @@ const mayBeRunning = ({ row, candidateNodes }: Claim): boolean => isShownAlive(r
  * Whether the row may belong to this node. Compares their IPs if the row's name resolves on the leader's machine.
  * Otherwise checks that the node's machine has a container, and no data of another cluster.
  */
-function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
+function mayBeRowOf(view: ClusterView, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
   if (node.row !== null) return false;
-  const address = resolvedIpOf(v.rows ?? {}, row.host);
-  if (address !== undefined) return address === resolvedIpOf(v.rows ?? {}, node.host.address);
+
+  const address = resolvedIpOf(view.rows ?? {}, row.host);
+  if (address !== undefined) return address === resolvedIpOf(view.rows ?? {}, node.host.address);
+
   const { machine, service } = node;
   if (machine === null) return true;
-  const isThere = node.container !== null || handMadeContainerOf(machine, service.name) !== null;
-  return isThere && node.state.data !== 'foreign' && !(row.alive && node.answersRequests === false);
+  const hasContainer = node.container !== null || handMadeContainerOf(machine, service.name) !== null;
+  return hasContainer && node.state.data !== 'foreign' && !(row.alive && node.answersRequests === false);
 }
 
-const formOf = ({ host }: FrontendRow | BackendRow): string => (isHostNameRatherThanIp(host) ? 'a name' : 'an address');
+const addressFormOf = ({ host }: FrontendRow | BackendRow): string =>
+  isHostNameRatherThanIp(host) ? 'a name' : 'an address';
 
 /**
  * Whether StarRocks can change the address of this node. It cannot for compute nodes, observers, or the BEs of a
@@ -175,42 +189,46 @@ const formOf = ({ host }: FrontendRow | BackendRow): string => (isHostNameRather
 const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
   'edit_log_port' in row ? row.role !== 'OBSERVER' : row.is_compute_node !== true && desired.shared_data === undefined;
 
-function textOf(
-  v: ClusterView,
+function describeClaim(
+  view: ClusterView,
   claim: Claim,
   isCertain: boolean,
 ): Pick<MemberRegisteredByHostName, 'message' | keyof Advice> {
   const { row, candidateNodes } = claim;
   const hosts = candidateNodes.map(node => node.host.address).join(' or ');
+
   if (isCertain) {
-    const message = `The ${nodeKindOfMember(row)} of ${hosts} is registered by ${formOf(row)}, ${memberEndpoint(row)}.`;
-    return { message, ...renameBackAdvice(v, claim, hosts) };
+    const message = `The ${nodeKindOfMember(row)} of ${hosts} is registered by ${addressFormOf(row)}, ${memberEndpoint(row)}.`;
+    return { message, ...renameBackAdvice(view, claim, hosts) };
   }
+
   return {
-    message: `A ${nodeKindOfMember(row)} is registered by ${formOf(row)}, ${memberEndpoint(row)}. It may be that of ${hosts}.`,
-    ...anyOf(`Find out whose name ${row.host} is.`, renameBackAdvice(v, claim, 'ADDRESS')),
+    message: `A ${nodeKindOfMember(row)} is registered by ${addressFormOf(row)}, ${memberEndpoint(row)}. It may be that of ${hosts}.`,
+    ...anyOf(`Find out whose name ${row.host} is.`, renameBackAdvice(view, claim, 'ADDRESS')),
   };
 }
 
 /** Says how to give the node its address back. A BE can be renamed while it runs, an FE only while it is stopped. */
-function renameBackAdvice(v: ClusterView, claim: Claim, address: string): Advice {
+function renameBackAdvice(view: ClusterView, claim: Claim, address: string): Advice {
   const { row, candidateNodes } = claim;
   const isFrontend = 'edit_log_port' in row;
   const rename = byHand('other', `\`${renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address)}\``);
-  if (canRename(v, row) && !isFrontend)
+  if (canRename(view, row) && !isFrontend)
     return way`Give it back the address that cluster.yaml has: ${rename}. It keeps its data and does not restart.`;
+
   if (mayBeRunning(claim)) {
-    const [node] = candidateNodes.filter(one => one.container !== null);
+    const [node] = candidateNodes.filter(candidate => candidate.container !== null);
     const stop =
       node === undefined
         ? byHand('stop-container', 'stop it')
         : phrase`stop it with ${command('stop', { host: address, service: node.service.name }, { reason: '…' })}`;
-    const then = canRename(v, row)
+    const nextStep = canRename(view, row)
       ? phrase`run ${rename} on another FE, and ${DEPLOY}`
       : phrase`${RUN_AGAIN} for the next step`;
-    return way`It can get back the address that cluster.yaml has only while it is stopped. ${stop}, then ${then}.`;
+    return way`It can get back the address that cluster.yaml has only while it is stopped. ${stop}, then ${nextStep}.`;
   }
-  return canRename(v, row)
+
+  return canRename(view, row)
     ? way`Give it back the address that cluster.yaml has, ${rename}, and ${DEPLOY}.`
     : way`It holds no data of its own. Remove this row with ${dropCommand(row)}, and ${DEPLOY}: that registers it by its address.`;
 }
@@ -243,20 +261,22 @@ export interface UndeclaredMember extends Advice {
   readonly message: string;
 }
 
-export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMember[] => {
-  const { rows } = v;
+export const undeclaredMembers = memoize((view: ClusterView): readonly UndeclaredMember[] => {
+  const { rows } = view;
   if (rows === null) return [];
-  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
-  const known = new Map(membersRegisteredByHostName(v).map(one => [one.row, one]));
-  const all = [...rows.frontends.filter(row => !own.has(row)), ...undeclaredBackendMembers(v)];
-  return all.map((row): UndeclaredMember => {
-    const found = known.get(row);
-    if (found !== undefined) return { code: 'E_RENAMED', ...found };
-    return 'edit_log_port' in row ? strangeFrontend(v, row) : strangeBackend(v, row);
+
+  const declaredRows = new Set<object | null>(allFrontends(view).map(node => node.row));
+  const renamedByRow = new Map(membersRegisteredByHostName(view).map(member => [member.row, member]));
+  const undeclaredRows = [...rows.frontends.filter(row => !declaredRows.has(row)), ...undeclaredBackendMembers(view)];
+
+  return undeclaredRows.map((row): UndeclaredMember => {
+    const renamed = renamedByRow.get(row);
+    if (renamed !== undefined) return { code: 'E_RENAMED', ...renamed };
+    return 'edit_log_port' in row ? explainUndeclaredFrontend(view, row) : explainUndeclaredBackend(view, row);
   });
 });
 
-const inNoFile = (row: FrontendRow | BackendRow): string =>
+const describeUnknownMember = (row: FrontendRow | BackendRow): string =>
   `The ${nodeKindOfMember(row)} ${memberEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
 
 const dropCommand = ({ host }: FrontendRow | BackendRow): RemedyPhrase => command('drop', { host }, { reason: '…' });
@@ -266,55 +286,68 @@ const TO_REMOVE =
   'To remove it, compile and commit that change first: a deploy removes only nodes that a commit has listed.';
 
 /** Returns the advice for dropping a node; null while it is alive. */
-function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
+function adviceToDrop(row: FrontendRow | BackendRow): Advice | null {
   if (row.alive) return null;
   if (!('tablet_num' in row) || row.tablet_num === 0 || row.is_compute_node === true)
     return way`If its machine is gone for good, ${dropCommand(row)} removes its row.`;
+
   const drain = byHand('other', `\`ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"\``);
   return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
 }
 
-export const otherEditLogPort = (v: ClusterView, row: FrontendRow): Advice & { readonly message: string } => ({
-  message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
+export const otherEditLogPort = (view: ClusterView, row: FrontendRow): Advice & { readonly message: string } => ({
+  message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${view.desired.fe_ports.edit_log_port}.`,
   ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${oldPort('edit_log_port', row.edit_log_port)}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
 });
 
-function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
-  const node = v.frontends.find(one => one.host.address === row.host);
-  if (node !== undefined) return { code: 'E_FE_PORT_MOVED', row, candidateNodes: [node], ...otherEditLogPort(v, row) };
+function explainUndeclaredFrontend(view: ClusterView, row: FrontendRow): UndeclaredMember {
+  const node = view.frontends.find(frontend => frontend.host.address === row.host);
+  if (node !== undefined)
+    return { code: 'E_FE_PORT_MOVED', row, candidateNodes: [node], ...otherEditLogPort(view, row) };
+
   return {
     code: 'E_UNKNOWN_MEMBER',
     row,
     candidateNodes: [],
-    message: inNoFile(row),
+    message: describeUnknownMember(row),
     ...anyOf(
       singleWay({ edit: 'add-host', host: row.host }, 'Add its machine to cluster.yaml.'),
-      dropIfGone(row) ?? TO_REMOVE,
+      adviceToDrop(row) ?? TO_REMOVE,
     ),
   };
 }
 
 /** Explains a row that matches no declared BE: either a node's port has changed, or nobody declared the node. */
-function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
+function explainUndeclaredBackend(view: ClusterView, row: BackendRow): UndeclaredMember {
   const { host, heartbeat_port: port } = row;
-  const cn = row.is_compute_node === true;
-  const what = nodeKindOfMember(row);
-  const node = v.backends.find(one => one.host.address === host && one.row === null && isComputeNode(one) === cn);
+  const isCompute = row.is_compute_node === true;
+  const noun = nodeKindOfMember(row);
+  const node = view.backends.find(
+    backend => backend.host.address === host && backend.row === null && isComputeNode(backend) === isCompute,
+  );
+
   if (node !== undefined) {
     return {
       code: 'E_BE_PORT_MOVED',
       row,
       candidateNodes: [node],
-      message: `The ${what} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
+      message: `The ${noun} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
       ...anyOf(
         way`Its address and heartbeat_service_port are its identity: ${oldPort('heartbeat_service_port', port)},`,
-        way`or take the ${what} out (${yamlLine(cn ? 'cn' : 'be', 'none')}), ${DEPLOY} until it is gone, and add it with the new port.`,
+        way`or take the ${noun} out (${yamlLine(isCompute ? 'cn' : 'be', 'none')}), ${DEPLOY} until it is gone, and add it with the new port.`,
       ),
     };
   }
-  const declare = cn
+
+  const adviceToDeclare = isCompute
     ? way`Write ${yamlLine('cn', true)} at its host in cluster.yaml.`
     : singleWay({ edit: 'add-host', host }, 'Add it to cluster.yaml.');
-  const code = cn ? 'E_COMPUTE_NODES' : 'E_UNKNOWN_MEMBER';
-  return { code, row, candidateNodes: [], message: inNoFile(row), ...anyOf(declare, dropIfGone(row) ?? TO_REMOVE) };
+  const code = isCompute ? 'E_COMPUTE_NODES' : 'E_UNKNOWN_MEMBER';
+  return {
+    code,
+    row,
+    candidateNodes: [],
+    message: describeUnknownMember(row),
+    ...anyOf(adviceToDeclare, adviceToDrop(row) ?? TO_REMOVE),
+  };
 }
