@@ -1,4 +1,4 @@
-import { allFrontends, type ClusterView } from '../cluster-view.ts';
+import { allFrontends, type ClusterView, type FeNode } from '../cluster-view.ts';
 import { hasMetadataOfDroppedFe } from '../disks/node-data.ts';
 import { movedBackends } from '../machines/moved-machines.ts';
 import { whyDataIsNeeded } from '../replicas/other-replicas.ts';
@@ -26,7 +26,7 @@ import {
 } from './stopping-backends.ts';
 
 /** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
-type Check<Fields> = (v: ClusterView, gate: Fields) => string | null;
+type Check<Fields> = (view: ClusterView, gate: Fields) => string | null;
 
 /** Returns its argument. It only lets the type checker infer the fields of each kind of gate. */
 const gate = <Fields>(check: Check<Fields>) => check;
@@ -50,25 +50,25 @@ const gates = {
   'others-stand-in': gate<GateNodes>(whyOtherBackendsCannotStandIn),
   /** Enough other compute nodes are up for the queries. */
   'compute-without': gate<GateNodes>(whyQueriesNeedComputeNodes),
-  'leader-elsewhere': gate<{ readonly address: string }>((v, { address }) =>
-    v.rows?.leader === address ? `${address} is the leader now` : null,
+  'leader-elsewhere': gate<{ readonly address: string }>((view, { address }) =>
+    view.rows?.leader === address ? `${address} is the leader now` : null,
   ),
   /** All other nodes are healthy, or those of the kind `only`. A step whose outage cluster.yaml allows needs no more. */
   'others-healthy': gate(whyOtherNodesAreUnhealthy),
   /** The FE is stopped and is not the leader, and the other followers that are up are a majority of all. */
   'frontend-gone': gate<GateNode>(whyFrontendCannotBeDropped),
   /** The leader has no row for the node, or one under another name: the cluster does not need its metadata. */
-  'not-a-member': gate<GateNode>((v, { node: key }) =>
-    v.rows !== null &&
-    allFrontends(v).every(
-      node => node.key !== key || node.row === null || hasMetadataOfDroppedFe(node.machine?.fe, node.row),
-    )
-      ? null
-      : `${key} is registered, or no leader answers`,
-  ),
+  'not-a-member': gate<GateNode>((view, { node: key }) => {
+    const isRegistered = (node: FeNode): boolean =>
+      node.key === key && node.row !== null && !hasMetadataOfDroppedFe(node.machine?.fe, node.row);
+    const mayBeMember = view.rows === null || allFrontends(view).some(isRegistered);
+    return mayBeMember ? `${key} is registered, or no leader answers` : null;
+  }),
   /** This BE has moved: it is dead at its registered address, and its data is on the machine with the new address. */
-  'came-here': gate<GateNode>((v, { node: key }) =>
-    movedBackends(v).some(({ node }) => node.key === key) ? null : `${key} is alive at its old address, or has no data`,
+  'came-here': gate<GateNode>((view, { node: key }) =>
+    movedBackends(view).some(({ node }) => node.key === key)
+      ? null
+      : `${key} is alive at its old address, or has no data`,
   ),
   /** Enough other BEs are up for every replica, and their disks have room for the data. */
   'backends-without': gate<GateNodes>(whyTabletsCannotMoveAway),
@@ -96,9 +96,9 @@ export type SafetyGate = {
 }[keyof Gates];
 
 /** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
-export const whyGateFails = (one: SafetyGate, v: ClusterView): string | null =>
-  (gates[one.kind] as Check<SafetyGate>)(v, one);
+export const whyGateFails = (safetyGate: SafetyGate, view: ClusterView): string | null =>
+  (gates[safetyGate.kind] as Check<SafetyGate>)(view, safetyGate);
 
 /** Returns null if all gates hold, and otherwise the reason of the first one that does not. */
-export const whyAnyGateFails = (all: readonly SafetyGate[], v: ClusterView): string | null =>
-  all.map(one => whyGateFails(one, v)).find(reason => reason !== null) ?? null;
+export const whyAnyGateFails = (safetyGates: readonly SafetyGate[], view: ClusterView): string | null =>
+  safetyGates.map(safetyGate => whyGateFails(safetyGate, view)).find(reason => reason !== null) ?? null;

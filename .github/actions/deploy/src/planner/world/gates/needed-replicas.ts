@@ -17,14 +17,16 @@ export interface ReplicaObstacle {
 const TABLES_SHOWN = 3;
 
 const groupsByBackendId = memoize((groups: readonly TabletGroup[]): ReadonlyMap<string, readonly TabletGroup[]> => {
-  const found = new Map<string, TabletGroup[]>();
+  const groupsById = new Map<string, TabletGroup[]>();
+
   for (const group of groups) {
     for (const id of group.complete_backend_ids) {
-      if (!found.has(id)) found.set(id, []);
-      found.get(id)?.push(group);
+      if (!groupsById.has(id)) groupsById.set(id, []);
+      groupsById.get(id)?.push(group);
     }
   }
-  return found;
+
+  return groupsById;
 });
 
 /**
@@ -32,14 +34,14 @@ const groupsByBackendId = memoize((groups: readonly TabletGroup[]): ReadonlyMap<
  * that has too few already needs its remaining ones all the more.
  */
 export function tabletsThatNeedBackend(
-  v: ClusterView,
+  view: ClusterView,
   groups: readonly TabletGroup[],
   node: BeNode,
   stopping: readonly BeNode[],
 ): TabletGroup[] {
-  const own = node.row === null || isDown(node) ? undefined : groupsByBackendId(groups).get(node.row.id);
-  if (own === undefined) return [];
-  return own.filter(group => countReplicasLeft(v, group, stopping) < replicasToKeepUp(group));
+  const ownGroups = node.row === null || isDown(node) ? undefined : groupsByBackendId(groups).get(node.row.id);
+  if (ownGroups === undefined) return [];
+  return ownGroups.filter(group => countReplicasLeft(view, group, stopping) < replicasToKeepUp(group));
 }
 
 /**
@@ -47,20 +49,24 @@ export function tabletsThatNeedBackend(
  * @param awayCount how many BEs would be down, with those that are down already. A healthy tablet can spare any one.
  */
 export function findReplicaObstacle(
-  v: ClusterView,
+  view: ClusterView,
   wave: readonly BeNode[],
   awayCount: number,
 ): ReplicaObstacle | null {
-  const { replicas } = v.world;
+  const { replicas } = view.world;
   if (!replicas.known) return { kind: 'unread', reason: `the state of the replicas is unknown (${replicas.reason})` };
+
   const { unhealthy, healthy } = replicas.value;
   const obstacleIn = (groups: readonly TabletGroup[], kind: ReplicaObstacle['kind']): ReplicaObstacle | null => {
-    const needy = [...new Set(wave.flatMap(node => tabletsThatNeedBackend(v, groups, node, wave)))];
-    if (needy.length === 0) return null;
-    const tablets = `${plural(countTabletsIn(needy), 'tablet')} of ${abbreviateList(tablesOfGroups(needy), TABLES_SHOWN)}`;
+    const endangered = [...new Set(wave.flatMap(node => tabletsThatNeedBackend(view, groups, node, wave)))];
+    if (endangered.length === 0) return null;
+
+    const tablets = `${plural(countTabletsIn(endangered), 'tablet')} of ${abbreviateList(tablesOfGroups(endangered), TABLES_SHOWN)}`;
     return { kind, reason: `${tablets} would be left without a quorum of healthy replicas` };
   };
-  const [count, before] = [countTabletsIn(unhealthy), unhealthyTabletBaseline(v)];
+
+  const count = countTabletsIn(unhealthy);
+  const before = unhealthyTabletBaseline(view);
   // StarRocks repairs no replica on a BE that it calls dead. If a restart is the cure, that wait would never end.
   const isAnyAlive = wave.some(node => isShownAlive(node.row));
   if (isAnyAlive && count > before)
@@ -68,8 +74,9 @@ export function findReplicaObstacle(
       kind: 'unhealthy',
       reason: `${plural(count, 'tablet is', 'tablets are')} unhealthy, compared with ${before} before this run`,
     };
+
   // `allow_outage` accepts an outage that no order avoids, and not one that only saves time.
-  if (v.desired.allow_outage && awayCount === 1) return null;
+  if (view.desired.allow_outage && awayCount === 1) return null;
   const damaged = obstacleIn(unhealthy, 'unhealthy');
   if (damaged !== null || awayCount === 1) return damaged;
   return healthy.known
@@ -78,9 +85,10 @@ export function findReplicaObstacle(
 }
 
 /** Returns the tablets that would be left without a quorum only because `allow_outage` lets these BEs stop. */
-export function tabletsLosingQuorum(v: ClusterView, keys: ReadonlySet<string>): TabletGroup[] {
-  const { replicas } = v.world;
-  if (!v.desired.allow_outage || !replicas.known || replicas.value.unhealthy.length === 0) return [];
-  const wave = allBackends(v).filter(node => keys.has(node.key));
-  return [...new Set(wave.flatMap(node => tabletsThatNeedBackend(v, replicas.value.unhealthy, node, wave)))];
+export function tabletsLosingQuorum(view: ClusterView, keys: ReadonlySet<string>): TabletGroup[] {
+  const { replicas } = view.world;
+  if (!view.desired.allow_outage || !replicas.known || replicas.value.unhealthy.length === 0) return [];
+
+  const wave = allBackends(view).filter(node => keys.has(node.key));
+  return [...new Set(wave.flatMap(node => tabletsThatNeedBackend(view, replicas.value.unhealthy, node, wave)))];
 }
