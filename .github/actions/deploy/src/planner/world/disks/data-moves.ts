@@ -13,7 +13,7 @@ export interface DataMove {
 }
 
 const mountsOf = (service: FeService | BeService, machine: ObservedMachine) =>
-  machine.containers.find(one => one.service === service.name)?.mount_sources_by_target;
+  machine.containers.find(container => container.service === service.name)?.mount_sources_by_target;
 
 /**
  * Returns a move for each data folder that the container mounts from another path than cluster.yaml names. If the
@@ -21,12 +21,14 @@ const mountsOf = (service: FeService | BeService, machine: ObservedMachine) =>
  */
 export function pendingDataMoves(service: FeService | BeService, machine: ObservedMachine | null): readonly DataMove[] {
   if (machine === null) return [];
+
   const mounts = mountsOf(service, machine);
-  return dataFoldersOf(service).flatMap(({ container, host: to }) => {
-    const from = mounts === undefined ? findDataCopyByPath(machine, to)?.old_folder : mounts[container];
-    return from === undefined || from === to || machine.folders_moved_by_hand?.includes(to) === true
-      ? []
-      : [{ oldFolder: from, newFolder: to }];
+  return dataFoldersOf(service).flatMap(({ container, host: newFolder }) => {
+    const oldFolder = mounts === undefined ? findDataCopyByPath(machine, newFolder)?.old_folder : mounts[container];
+    if (oldFolder === undefined || oldFolder === newFolder) return [];
+
+    const isMovedByHand = machine.folders_moved_by_hand?.includes(newFolder) === true;
+    return isMovedByHand ? [] : [{ oldFolder, newFolder }];
   });
 }
 
@@ -45,7 +47,10 @@ export function revertOfPendingMove({
   return move === undefined ? null : putOldFolderBack(move);
 }
 
-/** The same for a step that keeps the container, whose mounts must also match in added, removed and hand-moved folders. */
+/**
+ * Like `revertOfPendingMove`, for a step that keeps the container. Its mounts must also match in added, removed and
+ * hand-moved folders.
+ */
 export function revertOfChangedFolders(node: ClusterNode): RemedyPhrase | null {
   const { service, container } = node;
   const differs =
@@ -61,9 +66,10 @@ export function revertOfChangedFolders(node: ClusterNode): RemedyPhrase | null {
  */
 export function foldersMovedByHand({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): readonly string[] {
   if (machine?.folders_moved_by_hand === undefined) return [];
+
   const mounts = mountsOf(service, machine);
-  return dataFoldersOf(service).flatMap(({ container, host: to }) =>
-    machine.folders_moved_by_hand?.includes(to) === true && mounts?.[container] !== to ? [to] : [],
+  return dataFoldersOf(service).flatMap(({ container, host: newFolder }) =>
+    machine.folders_moved_by_hand?.includes(newFolder) === true && mounts?.[container] !== newFolder ? [newFolder] : [],
   );
 }
 
@@ -74,8 +80,9 @@ export function mountedDataCopies(
 ): readonly DataFolderCopy[] {
   const mounts = machine === null ? undefined : mountsOf(service, machine);
   if (machine?.data_copies === undefined || mounts === undefined) return [];
-  return dataFoldersOf(service).flatMap(({ container, host: to }) =>
-    mounts[container] === to ? (findDataCopyByPath(machine, to) ?? []) : [],
+
+  return dataFoldersOf(service).flatMap(({ container, host: newFolder }) =>
+    mounts[container] === newFolder ? (findDataCopyByPath(machine, newFolder) ?? []) : [],
   );
 }
 
@@ -91,4 +98,4 @@ export const needsDataCopyBeforeRestart = ({ service, machine }: Pick<ClusterNod
   );
 
 export const findDataCopyByPath = ({ data_copies = [] }: ObservedMachine, path: string): DataFolderCopy | undefined =>
-  data_copies.find(one => one.path === path);
+  data_copies.find(copy => copy.path === path);

@@ -7,11 +7,14 @@ import { placeOfNode } from '../refusal.ts';
 
 /** Describes a data folder whose disk has changed places with another one; null if the node has none. */
 export function findMisplacedData(node: ClusterNode): { readonly message: string; readonly advice: Advice } | null {
-  const [first] = misplacedFoldersOf(node);
-  if (first === undefined) return null;
-  const { path, found_in, differs_only_from_state } = first;
-  const [name, place] = [node.service.name, placeOfNode(node)];
+  const [misplaced] = misplacedFoldersOf(node);
+  if (misplaced === undefined) return null;
+
+  const { path, found_in, differs_only_from_state } = misplaced;
+  const { name } = node.service;
+  const place = placeOfNode(node);
   const forgetId = `sudo rm ${shellQuote(`${serviceStateFolder(node.host, name)}/starrocks-ha.owner`)}`;
+
   return {
     message:
       found_in === undefined

@@ -29,9 +29,10 @@ export function missingMountsOf({ host, service, machine, container }: NodeOnMac
   const folders = service.folders.filter(
     ({ host: path }) => unmounted.includes(path) && isUsed(path) && !(lacksDeployDir && isInDeployDir(host, path)),
   );
-  const ofData = folders.filter(({ use }) => use === 'meta' || (use === 'storage' && !isComputeService(service)));
-  const dataPaths = [...(lacksDeployDir ? [host.deploy_dir] : []), ...ofData.map(folder => folder.host)];
-  const scratchPaths = folders.flatMap(folder => (ofData.includes(folder) ? [] : folder.host));
+
+  const dataFolders = folders.filter(({ use }) => use === 'meta' || (use === 'storage' && !isComputeService(service)));
+  const dataPaths = [...(lacksDeployDir ? [host.deploy_dir] : []), ...dataFolders.map(folder => folder.host)];
+  const scratchPaths = folders.flatMap(folder => (dataFolders.includes(folder) ? [] : folder.host));
   const files = (service.machine_files ?? [])
     .map(file => file.host)
     .filter(path => missing_files.includes(path) && isUsed(path));

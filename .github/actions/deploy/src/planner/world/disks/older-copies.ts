@@ -16,11 +16,13 @@ export function findOlderCopy(node: ClusterNode): OlderCopy | null {
   const older = olderFolderOf(node);
   // The stamp in another node's folder says nothing about this node.
   if (older === null || node.state.data === 'misplaced') return null;
+
   const { service, host } = node;
   const folder = service.kind === 'fe' ? older.path.replace(/\/image$/, '') : older.path;
-  const stamp = `echo ${older.epoch_seconds} | sudo tee ${shellQuote(`${older.path}/starrocks-ha.stamp`)}`;
-  const accept = byHand('accept-older-copy', `\`${stamp}\``, placeOfNode(node));
+  const stampCommand = `echo ${older.epoch_seconds} | sudo tee ${shellQuote(`${older.path}/starrocks-ha.stamp`)}`;
+  const accept = byHand('accept-older-copy', `\`${stampCommand}\``, placeOfNode(node));
   const mount = way`If a disk is not mounted there, ${byHand('mount', 'mount it', placeOfNode(node))}.`;
+
   // Without a leader to copy from, an FE may lead with the older metadata. Only a recovery compares that with the BEs.
   const keep =
     service.kind === 'fe' && node.row === null
@@ -29,6 +31,7 @@ export function findOlderCopy(node: ClusterNode): OlderCopy | null {
           way`Only if no client has written since that copy, run ${accept} there instead: BEs that are ahead of their leader ignore new writes.`,
         )
       : way`If this folder is the right one, run ${accept} there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`;
+
   return {
     message: `${folder} on ${host.address} holds an older copy of the data than ${service.name} last ran with.`,
     advice: anyOf(

@@ -37,14 +37,12 @@ export const examinedFoldersOf = (host: CompiledHost): string[] => [
 /** Returns the folders that a deploy is about to give to a node: added or moved ones, and all those of a new node. */
 export const newFoldersOf = (host: CompiledHost, machine: ObservedMachine): WrittenFolder[] =>
   writtenFoldersOf(host).filter(({ service, host: path }) => {
-    const container = [...machine.containers, ...machine.hand_made_containers].find(
-      one => one.service === service.name,
-    );
+    const containers = [...machine.containers, ...machine.hand_made_containers];
+    const container = containers.find(candidate => candidate.service === service.name);
     if (container === undefined) return !hasRunBefore(service, machine);
-    return (
-      !Object.values(container.mount_sources_by_target).includes(path) &&
-      machine.folders_moved_by_hand?.includes(path) !== true
-    );
+
+    const isMounted = Object.values(container.mount_sources_by_target).includes(path);
+    return !isMounted && machine.folders_moved_by_hand?.includes(path) !== true;
   });
 
 /** A node's env file moves into place with its first container, and stays when that container is removed. */

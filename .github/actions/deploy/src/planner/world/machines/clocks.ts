@@ -21,10 +21,10 @@ export const timekeepersOf = memoize(({ desired, rows }: Fleet): readonly string
 
 /** Returns how far a machine's clock is from that of each timekeeper that answers. */
 function offsetsOf(address: string, fleet: Fleet): ClockOffset[] {
-  const own = fleet.machines.get(address);
+  const machine = fleet.machines.get(address);
   return timekeepersOf(fleet).flatMap(comparedWith => {
-    const other = fleet.machines.get(comparedWith);
-    return own && other ? { ms: own.clock_skew_ms - other.clock_skew_ms, comparedWith } : [];
+    const timekeeper = fleet.machines.get(comparedWith);
+    return machine && timekeeper ? { ms: machine.clock_skew_ms - timekeeper.clock_skew_ms, comparedWith } : [];
   });
 }
 
@@ -35,12 +35,15 @@ const isTooFar = ({ ms }: ClockOffset): boolean => Math.abs(ms) > MAX_CLOCK_DELT
  * others disagrees with more of them than it does.
  */
 export function clockOffsetFromFrontends(address: string, fleet: Fleet): ClockOffset | null {
-  const all = offsetsOf(address, fleet);
-  const found = all.filter(isTooFar);
+  const offsets = offsetsOf(address, fleet);
+  const largeOffsets = offsets.filter(isTooFar);
+
   const isRight =
-    all.length - found.length >= majority(all.length) &&
-    found.every(({ comparedWith }) => offsetsOf(comparedWith, fleet).filter(isTooFar).length > found.length);
-  return isRight ? null : (found[0] ?? null);
+    offsets.length - largeOffsets.length >= majority(offsets.length) &&
+    largeOffsets.every(
+      ({ comparedWith }) => offsetsOf(comparedWith, fleet).filter(isTooFar).length > largeOffsets.length,
+    );
+  return isRight ? null : (largeOffsets[0] ?? null);
 }
 
 /** Whether so many timekeepers agree with a machine's clock that those which do not answer cannot outvote them. */

@@ -19,17 +19,21 @@ export interface ClonedMachine extends ReachedMachine {
   readonly ownNodes: readonly ClusterNode[];
 }
 
-export const clonedMachines = memoize((v: ClusterView): readonly ClonedMachine[] =>
-  v.desired.hosts.flatMap(host => {
-    const machine = v.machines.get(host.address);
+export const clonedMachines = memoize((view: ClusterView): readonly ClonedMachine[] =>
+  view.desired.hosts.flatMap(host => {
+    const machine = view.machines.get(host.address);
     if (machine?.differing_file_texts === undefined) return [];
-    const nodes = [v.frontends, v.backends, v.leavingFrontends, v.leavingBackends].flatMap(
-      (all: readonly (FeNode | BeNode)[]) => all.filter(node => node.machine === machine),
+
+    const nodes = [view.frontends, view.backends, view.leavingFrontends, view.leavingBackends].flatMap(
+      (nodesOfKind: readonly (FeNode | BeNode)[]) => nodesOfKind.filter(node => node.machine === machine),
     );
-    const ownNodes = nodes.filter(node => isOwnNode(v, node));
+    const ownNodes = nodes.filter(node => isOwnNode(view, node));
+
+    const copiedNodes = nodes.filter(node => hasCopiedData(view, node));
+    const [originalOfNodes] = copiedNodes.flatMap(node => findOriginal(view, node)?.host ?? []);
     const original =
-      nodes.flatMap(node => (hasCopiedData(v, node) ? (findOriginal(v, node)?.host ?? []) : []))[0] ??
-      (ownNodes.length === 0 ? originalOfUndeclaredNodes(v, { host, machine }, nodes) : undefined);
+      originalOfNodes ??
+      (ownNodes.length === 0 ? originalOfUndeclaredNodes(view, { host, machine }, nodes) : undefined);
     return original === undefined ? [] : { host, machine, original, ownNodes };
   }),
 );
@@ -38,38 +42,39 @@ export const clonedMachines = memoize((v: ClusterView): readonly ClonedMachine[]
 export const replacesOriginal = ({ desired }: ClusterView, { original }: ClonedMachine): boolean =>
   desired.hosts.every(({ address }) => address !== original.address);
 
-export const findClone = (v: ClusterView, { address }: CompiledHost): ClonedMachine | undefined =>
-  clonedMachines(v).find(({ host }) => host.address === address);
+export const findClone = (view: ClusterView, { address }: CompiledHost): ClonedMachine | undefined =>
+  clonedMachines(view).find(({ host }) => host.address === address);
 
 /** A clone may have an FE's metadata although it declares no FE, so no node of the view tells this. */
 export const hasAnyFeMetadata = ({ machine }: Pick<ReachedMachine, 'machine'>): boolean =>
   machine.fe.metadata !== 'empty';
 
-const isOwnNode = (v: ClusterView, node: ClusterNode): boolean =>
+const isOwnNode = (view: ClusterView, node: ClusterNode): boolean =>
   (node.container !== null || !hasEmptyFolders(node)) &&
-  (formerAddress(node) === null || (node.row !== null && findOriginal(v, node) === null));
+  (formerAddress(node) === null || (node.row !== null && findOriginal(view, node) === null));
 
 /** A clone of the root disk alone has only a BE's records. A copied cache does no harm. */
-const hasCopiedData = (v: ClusterView, node: FeNode | BeNode): boolean =>
+const hasCopiedData = (view: ClusterView, node: FeNode | BeNode): boolean =>
   isFrontend(node)
     ? !hasEmptyFolders(node)
-    : mustKeepTabletsOnReaddress(v, node) && (!hasEmptyFolders(node) || hasMembershipRecord(node));
+    : mustKeepTabletsOnReaddress(view, node) && (!hasEmptyFolders(node) || hasMembershipRecord(node));
 
 /** No run reads the env file of an undeclared node. But that file has the address, so its hash tells the original. */
 function originalOfUndeclaredNodes(
-  v: ClusterView,
+  view: ClusterView,
   { host, machine }: ReachedMachine,
   declared: readonly ClusterNode[],
 ): CompiledHost | undefined {
-  const paths = [
-    ...machine.containers.map(one => one.service),
-    ...(hasAnyFeMetadata({ machine }) ? ['starrocks-fe'] : []),
-  ]
+  const serviceNames = machine.containers.map(({ service }) => service);
+  if (hasAnyFeMetadata({ machine })) serviceNames.push('starrocks-fe');
+
+  const paths = serviceNames
     .filter(name => !isProxyOrMonitoringService(name) && declared.every(({ service }) => service.name !== name))
     .map(name => `${name}.env`)
     .filter(path => path in machine.file_hashes);
-  const hasSameFile = (other: CompiledHost, path: string): boolean =>
-    v.machines.get(other.address)?.file_hashes[path] === machine.file_hashes[path] &&
-    other.files.some(file => file.path === path);
-  return v.desired.hosts.find(other => other !== host && paths.some(path => hasSameFile(other, path)));
+
+  const hasSameFile = (candidate: CompiledHost, path: string): boolean =>
+    view.machines.get(candidate.address)?.file_hashes[path] === machine.file_hashes[path] &&
+    candidate.files.some(file => file.path === path);
+  return view.desired.hosts.find(candidate => candidate !== host && paths.some(path => hasSameFile(candidate, path)));
 }

@@ -18,10 +18,12 @@ export function whyClusterCannotBeLocked(desired: ClusterJson, world: World, req
   const frontends = feHostsOfLock(desired, world, request);
   const reached = frontends.filter(host => isReached(world, host));
   if (reached.length >= majority(frontends.length)) return null;
+
   const absent = desired.hosts.filter(host => host.fe !== null && !reached.includes(host));
-  const first = absent.find(host => host.maintenance) ?? absent[0];
-  if (first === undefined) throw new Error('the cluster has no FE');
+  const hostToBringBack = absent.find(host => host.maintenance) ?? absent[0];
+  if (hostToBringBack === undefined) throw new Error('the cluster has no FE');
+
   const message = `${reached.length} of ${frontends.length} FE hosts can be reached, but a run that changes anything must lock a majority of them.`;
-  const advice = adviceForAbsentMachine(first, readOnlyView(desired, world));
+  const advice = adviceForAbsentMachine(hostToBringBack, readOnlyView(desired, world));
   return { ...planProblem('E_NO_MAJORITY', null, message, advice), step: 'lock' };
 }

@@ -19,15 +19,19 @@ export function firstRefusedOperation(
   world: World,
 ): string | null {
   const changed = new Map<string, ObservedMachine>();
+
   for (const operation of operations) {
     if (operation.kind === 'sql') continue;
     const refused = (reason: string): string => `${operation.host} would refuse ${operationText(operation)}: ${reason}`;
+
     const machine = changed.get(operation.host) ?? findReachedMachine(world.hosts, operation.host);
     if (machine === undefined) return refused('it cannot be reached');
     const reason = whyRefused(machine, operation, desired);
     if (reason !== null) return refused(reason);
+
     changed.set(operation.host, machineOperationDefinition(operation).machineAfter(machine, operation, desired));
   }
+
   return null;
 }
 
@@ -35,40 +39,43 @@ type OperationOf<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 
 function whyRefused(machine: ObservedMachine, operation: MachineOperation, desired: ClusterJson): string | null {
   const container = containerOf(machine, 'service' in operation ? operation.service : 'starrocks-fe');
+
   switch (operation.kind) {
     case 'activate':
       return whyNotActivated(machine, operation, desired);
     case 'recreate':
       return machine.image_ids_by_reference[operation.image] ? null : 'its image was not pulled';
     case 'refresh':
-      return missingUpload(machine, operation, desired);
+      return whyUploadIsMissing(machine, operation, desired);
     case 'adopt':
-      return otherHandMadeContainer(machine, operation) ?? missingUpload(machine, operation, desired);
+      return whyHandMadeContainerDiffers(machine, operation) ?? whyUploadIsMissing(machine, operation, desired);
     case 'announce':
-      return otherProcess(container, operation);
+      return whyProcessDiffers(container, operation);
     case 'settle':
       return (
-        otherProcess(container, operation) ??
-        (operation.expected_digest === operation.digest ? null : missingUpload(machine, operation, desired))
+        whyProcessDiffers(container, operation) ??
+        (operation.expected_digest === operation.digest ? null : whyUploadIsMissing(machine, operation, desired))
       );
     case 'decline':
     case 'limitMemory':
     case 'restart':
     case 'restoreFile':
-      return otherContainer(container, operation);
+      return whyContainerDiffers(container, operation);
     case 'stop':
     case 'copyMetadata':
-      return otherRunningContainer(container, operation);
+      return whyRunningContainerDiffers(container, operation);
     case 'moveData':
-      return otherRunningContainer(container, operation) ?? missingFirstCopy(machine, operation);
+      return whyRunningContainerDiffers(container, operation) ?? whyFirstCopyIsMissing(machine, operation);
     case 'leaveData':
-      return oldFolderInUse(machine, operation);
+      return whyOldFolderIsNeeded(machine, operation);
     case 'removeContainer':
-      return container === undefined ? null : (stillRunning(container) ?? otherContainer(container, operation));
+      return container === undefined
+        ? null
+        : (whyContainerMustStop(container) ?? whyContainerDiffers(container, operation));
     case 'asideMetadata':
     case 'asideStorage':
     case 'forgetDisks':
-      return stillRunning(container);
+      return whyContainerMustStop(container);
     case 'claimFolders':
       return runs(container) ? null : 'its container does not run';
     case 'writeRecovery':
@@ -105,30 +112,37 @@ function whyNotActivated(
   const { service, digest } = operation;
   const host = declaredHostAt(desired, operation.host);
   const container = containerOf(machine, service);
-  if (container?.digest === digest && runs(container) && container.is_adopted !== true) return null;
+  const isActiveAlready = container?.digest === digest && runs(container) && container.is_adopted !== true;
+  if (isActiveAlready) return null;
   if (handMadeContainerOf(machine, service) !== null) return 'a person has made its container';
+
   const node = nodeServicesOf(host).find(({ name }) => name === service);
   const uncopied = (node === undefined ? [] : pendingDataMoves(node, machine)).find(
     ({ newFolder }) => findDataCopyByPath(machine, newFolder)?.state !== 'whole',
   );
   if (uncopied !== undefined) return `${uncopied.newFolder} holds no whole copy of its data`;
+
   const image = allServicesOf(host).find(({ name }) => name === service)?.image ?? '';
   return (
-    (container?.digest === digest ? null : otherContainer(container, operation)) ??
-    missingUpload(machine, operation, desired) ??
+    (container?.digest === digest ? null : whyContainerDiffers(container, operation)) ??
+    whyUploadIsMissing(machine, operation, desired) ??
     (machine.image_ids_by_reference[image] ? null : 'its image was not pulled')
   );
 }
 
 const containerOf = ({ containers }: ObservedMachine, service: ServiceName): Container | undefined =>
-  containers.find(one => one.service === service);
+  containers.find(container => container.service === service);
 
 const runs = (container: Container | undefined): boolean => mayHaveProcess({ container: container ?? null });
 
-const stillRunning = (container: Container | undefined): string | null =>
+const whyContainerMustStop = (container: Container | undefined): string | null =>
   runs(container) ? 'its container runs' : null;
 
-const missingUpload = (machine: ObservedMachine, { host }: MachineOperation, desired: ClusterJson): string | null =>
+const whyUploadIsMissing = (
+  machine: ObservedMachine,
+  { host }: MachineOperation,
+  desired: ClusterJson,
+): string | null =>
   machine.staged_digests.includes(declaredHostAt(desired, host).digest) ? null : 'the files were not uploaded';
 
 const OTHER_CONTAINER = 'its container is not the expected one';
@@ -137,28 +151,39 @@ interface ExpectedContainer {
   readonly expected_digest: string | null;
 }
 
-const otherContainer = (container: Container | undefined, { expected_digest }: ExpectedContainer): string | null =>
-  (container?.digest ?? null) === expected_digest ? null : OTHER_CONTAINER;
+const whyContainerDiffers = (
+  container: Container | undefined,
+  { expected_digest }: ExpectedContainer,
+): string | null => ((container?.digest ?? null) === expected_digest ? null : OTHER_CONTAINER);
 
-const otherRunningContainer = (container: Container | undefined, expected: ExpectedContainer): string | null =>
-  runs(container) ? otherContainer(container, expected) : null;
+const whyRunningContainerDiffers = (container: Container | undefined, expected: ExpectedContainer): string | null =>
+  runs(container) ? whyContainerDiffers(container, expected) : null;
 
-const otherHandMadeContainer = (machine: ObservedMachine, { container_id }: OperationOf<'adopt'>): string | null =>
-  machine.hand_made_containers.some(({ id }) => id === container_id) ? null : OTHER_CONTAINER;
+const whyHandMadeContainerDiffers = (
+  machine: ObservedMachine,
+  { container_id }: OperationOf<'adopt'>,
+): string | null => (machine.hand_made_containers.some(({ id }) => id === container_id) ? null : OTHER_CONTAINER);
 
-const otherProcess = (container: Container | undefined, operation: OperationOf<'announce' | 'settle'>): string | null =>
-  otherContainer(container, operation) ??
+const whyProcessDiffers = (
+  container: Container | undefined,
+  operation: OperationOf<'announce' | 'settle'>,
+): string | null =>
+  whyContainerDiffers(container, operation) ??
   (container?.started_at === operation.started_at ? null : 'its process has started again');
 
-const missingFirstCopy = (machine: ObservedMachine, { service, folders }: OperationOf<'moveData'>): string | null =>
+const whyFirstCopyIsMissing = (
+  machine: ObservedMachine,
+  { service, folders }: OperationOf<'moveData'>,
+): string | null =>
   service !== 'starrocks-fe' && folders.some(({ newFolder }) => findDataCopyByPath(machine, newFolder) === undefined)
     ? 'its data was not copied first'
     : null;
 
-function oldFolderInUse(machine: ObservedMachine, { service, copies }: OperationOf<'leaveData'>): string | null {
+function whyOldFolderIsNeeded(machine: ObservedMachine, { service, copies }: OperationOf<'leaveData'>): string | null {
   const container = containerOf(machine, service);
   if (container === undefined) return OTHER_CONTAINER;
-  const old = copies.map(({ path }) => findDataCopyByPath(machine, path)?.old_folder);
-  const used = Object.values(container.mount_sources_by_target).find(folder => old.includes(folder));
-  return used === undefined ? null : `${used} is still in use`;
+
+  const oldFolders = copies.map(({ path }) => findDataCopyByPath(machine, path)?.old_folder);
+  const usedFolder = Object.values(container.mount_sources_by_target).find(folder => oldFolders.includes(folder));
+  return usedFolder === undefined ? null : `${usedFolder} is still in use`;
 }

@@ -30,8 +30,9 @@ export function formerAddress({
   // An FE whose name has the declared address has not moved, or was recovered there: StarRocks' metadata recovery names
   // an FE after its current address (NodeMgr.isFeNodeNameValid).
   if (service.kind === 'fe' && machine?.fe.node_name?.startsWith(`${host.address}_`) === true) return null;
-  const before = formerVariable({ machine, service, host }, 'HOST_IP');
-  return before === host.address ? null : before;
+
+  const lastAddress = formerVariable({ machine, service, host }, 'HOST_IP');
+  return lastAddress === host.address ? null : lastAddress;
 }
 
 /** Returns a value of the service's env file on the machine; null if that file is the compiled one, or is missing. */
@@ -41,6 +42,7 @@ export function formerVariable(
 ): string | null {
   const path = `${service.name}.env`;
   if (host.files.some(file => file.path === path && file.sha256 === machine?.file_hashes[path])) return null;
+
   return new RegExp(`^${name}=(\\S+)$`, 'm').exec(machine?.differing_file_texts?.[path] ?? '')?.[1] ?? null;
 }
 
@@ -48,21 +50,26 @@ export function formerVariable(
  * Returns the node from whose machine this node's files were copied; null if they are its own. A machine has not moved
  * while its former address has that node's data, or is declared and cannot be asked.
  */
-export function findOriginal(v: ClusterView, node: ClusterNode): ClusterNode | null {
+export function findOriginal(view: ClusterView, node: ClusterNode): ClusterNode | null {
   const from = formerAddress(node);
-  if (from === null || !(v.machines.has(from) || v.desired.hosts.some(({ address }) => address === from))) return null;
-  const original = [...allFrontends(v), ...allBackends(v)].find(
+  if (from === null) return null;
+
+  const isKnownMachine = view.machines.has(from) || view.desired.hosts.some(({ address }) => address === from);
+  if (!isKnownMachine) return null;
+
+  const original = [...allFrontends(view), ...allBackends(view)].find(
     ({ host, service }) => host.address === from && service.name === node.service.name,
   );
-  return original !== undefined && isOriginalOf(v, original, node) ? original : null;
+  return original !== undefined && isOriginalOf(view, original, node) ? original : null;
 }
 
-function isOriginalOf(v: ClusterView, original: ClusterNode, node: ClusterNode): boolean {
-  if (original.machine === null) return v.request.recovery?.lost.has(original.host.address) !== true;
+function isOriginalOf(view: ClusterView, original: ClusterNode, node: ClusterNode): boolean {
+  if (original.machine === null) return view.request.recovery?.lost.has(original.host.address) !== true;
   if (formerAddress(original) !== null || (hasEmptyFolders(original) && !hasMembershipRecord(original))) return false;
+
   // If machines have swapped addresses, and a run has started only one of them, both have files with its address. The
   // other one is then a member under its own address, or a recovery is about to take it out.
-  const mayHaveSwapped = v.rows === null || node.row !== null || original.machine.fe.recovery !== undefined;
+  const mayHaveSwapped = view.rows === null || node.row !== null || original.machine.fe.recovery !== undefined;
   return !mayHaveSwapped || (identityOf(node) !== undefined && identityOf(node) === identityOf(original));
 }
 
@@ -70,8 +77,8 @@ const identityOf = ({ machine, service }: ClusterNode): string | undefined =>
   service.kind === 'fe' ? machine?.fe.node_name : machine?.be[service.name]?.owner_id;
 
 /** Returns the address from which the node has moved; null if it has not moved, or is a copy of the node there. */
-export const movedFrom = (v: ClusterView, node: ClusterNode): string | null =>
-  findOriginal(v, node) === null ? formerAddress(node) : null;
+export const movedFrom = (view: ClusterView, node: ClusterNode): string | null =>
+  findOriginal(view, node) === null ? formerAddress(node) : null;
 
 /** Whether the machine that had this address has another one now. */
 export const hasNewAddress = (hosts: readonly CompiledHost[], world: Pick<World, 'hosts'>, from: string): boolean =>
@@ -87,17 +94,19 @@ export interface NodeWithNewAddress {
 }
 
 /** Returns the nodes that StarRocks still knows under the old address of their machine. */
-export const movedNodes = memoize((v: ClusterView): readonly NodeWithNewAddress[] => {
-  const { frontends, backends } = v.rows ?? { frontends: [], backends: [] };
-  return [...v.frontends, ...v.backends].flatMap((node): NodeWithNewAddress[] => {
-    const from = node.row === null ? movedFrom(v, node) : null;
+export const movedNodes = memoize((view: ClusterView): readonly NodeWithNewAddress[] => {
+  const { frontends, backends } = view.rows ?? { frontends: [], backends: [] };
+  return [...view.frontends, ...view.backends].flatMap((node): NodeWithNewAddress[] => {
+    const from = node.row === null ? movedFrom(view, node) : null;
     if (from === null) return [];
 
     const { service } = node;
     const row =
       service.kind === 'fe'
-        ? frontends.find(one => one.host === from)
-        : backends.find(one => one.host === from && one.heartbeat_port === service.ports.heartbeat_service_port);
+        ? frontends.find(frontend => frontend.host === from)
+        : backends.find(
+            backend => backend.host === from && backend.heartbeat_port === service.ports.heartbeat_service_port,
+          );
     return row === undefined ? [] : [{ node, row }];
   });
 });
@@ -109,53 +118,55 @@ export interface MovedBackend {
 }
 
 /** Returns the BEs whose machine has a new address that StarRocks must be given, so that they keep their tablets. */
-export const movedBackends = memoize((v: ClusterView): readonly MovedBackend[] => {
-  const found = movedNodes(v).flatMap(({ node, row }) =>
+export const movedBackends = memoize((view: ClusterView): readonly MovedBackend[] => {
+  const moved = movedNodes(view).flatMap(({ node, row }) =>
     !isFrontend(node) &&
     isSelectedAndReachable(node) &&
-    mustKeepTabletsOnReaddress(v, node) &&
-    !hasRecentHeartbeat(v.rows, row)
+    mustKeepTabletsOnReaddress(view, node) &&
+    !hasRecentHeartbeat(view.rows, row)
       ? [{ node, oldAddress: row.host }]
       : [],
   );
+
   // A run was killed between the two statements that change the address.
-  const halfway = v.backends.flatMap(node =>
+  const halfway = view.backends.flatMap(node =>
     isSelectedAndReachable(node) && node.row?.registered_host?.startsWith(IPV4_MAPPED_PREFIX) === true
       ? [{ node, oldAddress: node.host.address }]
       : [],
   );
-  return [
-    ...halfway,
-    ...found.filter(
-      ({ oldAddress }) => found.filter(one => one.oldAddress === oldAddress).length === at(v, oldAddress).length,
-    ),
-  ];
+
+  const movesAllOf = (address: string): boolean =>
+    moved.filter(({ oldAddress }) => oldAddress === address).length === backendRowsAt(view, address).length;
+  return [...halfway, ...moved.filter(({ oldAddress }) => movesAllOf(oldAddress))];
 });
 
 /** Returns the BEs that stay at an old address. StarRocks could mistake any of them for the BE that moves. */
-export const backendsStayingAtOldAddress = (v: ClusterView, from: string): readonly BackendRow[] =>
-  at(v, from).filter(row => movedNodes(v).every(one => one.row !== row || !isSelectedAndReachable(one.node)));
+export const backendsStayingAtOldAddress = (view: ClusterView, from: string): readonly BackendRow[] =>
+  backendRowsAt(view, from).filter(row =>
+    movedNodes(view).every(moved => moved.row !== row || !isSelectedAndReachable(moved.node)),
+  );
 
-const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
+const backendRowsAt = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
   rows?.backends.filter(row => row.host === host && row.is_compute_node !== true) ?? [];
 
 /**
  * Returns the SHOW BACKENDS rows that may be this BE under an old address: dead BEs on machines that were not reached.
  * Returns [] unless the BE has data of this cluster, is not registered, and has no old address in its files.
  */
-export function possibleOldBackendRows(v: ClusterView, node: BeNode): readonly BackendRow[] {
-  if (node.row !== null || formerAddress(node) !== null || !mustKeepTabletsOnReaddress(v, node)) return [];
+export function possibleOldBackendRows(view: ClusterView, node: BeNode): readonly BackendRow[] {
+  if (node.row !== null || formerAddress(node) !== null || !mustKeepTabletsOnReaddress(view, node)) return [];
   if (hasEmptyFolders(node) || !hasMembershipRecord(node)) return [];
-  const declared = servicePlacementsOf(v.desired.hosts);
-  const named = new Set<BackendRow | FrontendRow>(membersRegisteredByHostName(v).map(({ row }) => row));
-  return (v.rows?.backends ?? []).filter(
+
+  const declared = servicePlacementsOf(view.desired.hosts);
+  const rowsWithHostName = new Set<BackendRow | FrontendRow>(membersRegisteredByHostName(view).map(({ row }) => row));
+  return (view.rows?.backends ?? []).filter(
     row =>
-      !named.has(row) &&
+      !rowsWithHostName.has(row) &&
       row.is_compute_node !== true &&
       row.tablet_num > 0 &&
       row.heartbeat_port === node.service.ports.heartbeat_service_port &&
-      !hasRecentHeartbeat(v.rows, row) &&
-      !v.machines.has(row.host) &&
+      !hasRecentHeartbeat(view.rows, row) &&
+      !view.machines.has(row.host) &&
       backendPlacementOf(declared, row) === undefined,
   );
 }
@@ -164,8 +175,8 @@ export function possibleOldBackendRows(v: ClusterView, node: BeNode): readonly B
  * Whether the BE has tablets that must survive a change of address. False for compute nodes and on object storage:
  * there is no data to lose, and StarRocks changes no address there.
  */
-export const mustKeepTabletsOnReaddress = (v: ClusterView, node: BeNode): boolean =>
-  !isComputeNode(node) && v.desired.shared_data === undefined && node.state.data !== 'foreign';
+export const mustKeepTabletsOnReaddress = (view: ClusterView, node: BeNode): boolean =>
+  !isComputeNode(node) && view.desired.shared_data === undefined && node.state.data !== 'foreign';
 
 /** Returns the machines that leave the cluster although the run cannot reach them, so that their containers stay. */
 export const unreachableLeavingHosts = (

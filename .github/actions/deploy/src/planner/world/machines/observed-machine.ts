@@ -62,11 +62,11 @@ export interface ObservedMachine {
    * Folders (deploy_dir and empty data folders) whose disk is in /etc/fstab but not mounted; absent if there are none.
    */
   readonly unmounted_folders?: readonly string[];
-  /** The same for folders of logs and spilled rows that a container already mounts. They keep no run from working. */
+  /** Like `unmounted_folders`, for folders of logs and spilled rows that a container mounts. They block no run. */
   readonly unmounted_scratch_folders?: readonly string[];
   /** The paths of `fe_files` and `be_files` that do not exist; absent if all do. */
   readonly missing_files?: readonly string[];
-  /** Those whose mount did not answer in time; absent if all did. */
+  /** The paths of `fe_files` and `be_files` whose mount did not answer in time; absent if all did. */
   readonly unanswered_files?: readonly string[];
   /** Absent if there are none. */
   readonly misplaced_folders?: readonly MisplacedFolder[];
@@ -245,7 +245,7 @@ export interface Disk {
 }
 
 export const handMadeContainerOf = (machine: ObservedMachine | null, service: ServiceName): HandMadeContainer | null =>
-  machine?.hand_made_containers.find(one => one.service === service) ?? null;
+  machine?.hand_made_containers.find(container => container.service === service) ?? null;
 
 const CONTAINER_STATE_PHRASES: Readonly<Record<Container['state'], string>> = {
   created: 'has never started',

@@ -22,31 +22,35 @@ export const awaitsTabletReport = (node: BeNode): boolean =>
  * Returns the BEs and compute nodes that can stand in for others, whether these stop or give up their data. Such a node
  * serves, is on no FE's blacklist, and has confirmed its tablets.
  */
-export const standInBackends = memoize((v: ClusterView): ReadonlySet<BeNode> => {
-  const listed = new Set(blacklistedBackends(v));
-  return new Set(allBackends(v).filter(node => isServing(node) && !listed.has(node) && !awaitsTabletReport(node)));
+export const standInBackends = memoize((view: ClusterView): ReadonlySet<BeNode> => {
+  const blacklisted = new Set(blacklistedBackends(view));
+  return new Set(
+    allBackends(view).filter(node => isServing(node) && !blacklisted.has(node) && !awaitsTabletReport(node)),
+  );
 });
 
-const standInIds = memoize((v: ClusterView) => new Set([...standInBackends(v)].map(({ row }) => row?.id)));
+const standInIds = memoize((view: ClusterView) => new Set([...standInBackends(view)].map(({ row }) => row?.id)));
 
 /** Counts the complete replicas of these tablets on BEs that can stand in for `away`. */
-export const countReplicasLeft = (v: ClusterView, group: TabletGroup, away: readonly BeNode[]): number =>
-  group.complete_backend_ids.filter(id => standInIds(v).has(id) && away.every(({ row }) => row?.id !== id)).length;
+export const countReplicasLeft = (view: ClusterView, group: TabletGroup, away: readonly BeNode[]): number =>
+  group.complete_backend_ids.filter(id => standInIds(view).has(id) && away.every(({ row }) => row?.id !== id)).length;
 
 /**
  * Returns why the cluster still needs the data of this BE, as one clause; null if each of its tablets has a complete,
  * healthy replica on another BE that works. The cluster never needs a cache, or data that a recovery has given up.
  */
-export function whyDataIsNeeded(v: ClusterView, { node: key }: { readonly node: string }): string | null {
-  const backend = allBackends(v).find(node => node.key === key);
-  if (backend !== undefined && (isComputeNode(backend) || mayBeUncompared(v, backend))) return null;
-  const own = backend?.row;
+export function whyDataIsNeeded(view: ClusterView, { node: key }: { readonly node: string }): string | null {
+  const backend = allBackends(view).find(node => node.key === key);
+  if (backend !== undefined && (isComputeNode(backend) || mayBeUncompared(view, backend))) return null;
+
+  const row = backend?.row;
   const tablets =
-    own == null ? unknownWithReason('the leader does not list it') : tabletsOnBackend(v.world.replicas, own.id);
+    row == null ? unknownWithReason('the leader does not list it') : tabletsOnBackend(view.world.replicas, row.id);
   if (!tablets.known) return `it is unknown which other BEs have its tablets (${tablets.reason})`;
+
   const away = backend === undefined ? [] : [backend];
-  const needed = tablesOfGroups(tablets.value.filter(group => countReplicasLeft(v, group, away) === 0));
-  return needed.length === 0
+  const neededTables = tablesOfGroups(tablets.value.filter(group => countReplicasLeft(view, group, away) === 0));
+  return neededTables.length === 0
     ? null
-    : `no other BE that works is known to have all its tablets of ${abbreviateList(needed, 3)}`;
+    : `no other BE that works is known to have all its tablets of ${abbreviateList(neededTables, 3)}`;
 }

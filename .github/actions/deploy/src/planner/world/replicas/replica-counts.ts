@@ -31,13 +31,13 @@ export const tablesBelowDefaultReplicas = (
 
 /** Returns the lines of a script that raises these tables. A table is raised to its highest count, if that is higher. */
 export const statementsToRaiseReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
-  script(tables, ({ most_replicas }) => Math.max(replicas, most_replicas), [
+  replicaScript(tables, ({ most_replicas }) => Math.max(replicas, most_replicas), [
     `-- Wait until ${quoteCommand('status')} no longer reports missing-replicas. Then colocate the tables again:`,
   ]);
 
 /** Returns the lines of a script that gives all partitions of these tables this many replicas. */
 export const statementsToLowerReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
-  script(tables, () => replicas, []);
+  replicaScript(tables, () => replicas, []);
 
 type ReplicasOfTable = (table: TableReplication) => number;
 
@@ -46,30 +46,36 @@ type ReplicasOfTable = (table: TableReplication) => number;
  * tables leave their groups first. A table can join again only when its tablets have all their replicas
  * (ColocateTableIndex.modifyTableColocate).
  */
-function script(tables: readonly TableReplication[], replicasOf: ReplicasOfTable, wait: readonly string[]): string[] {
+function replicaScript(
+  tables: readonly TableReplication[],
+  replicasOf: ReplicasOfTable,
+  waitLines: readonly string[],
+): string[] {
   const colocated = tables.filter(({ colocation_group }) => colocation_group !== null);
   const groups = [...groupBy(colocated, ({ colocation_group }) => colocation_group?.name).values()];
+
   return [
     ...colocated.map(table => colocateStatement(table, '')),
     ...tables.flatMap(table => replicaCountStatements(table, replicasOf(table))),
-    ...(groups.length === 0 ? [] : wait),
+    ...(groups.length === 0 ? [] : waitLines),
     ...groups.flatMap(members => regroupStatements(members, replicasOf(members[0]))),
   ];
 }
 
 /** Returns the statements that set the table's replica count, also for its future partitions. */
 function replicaCountStatements(table: TableReplication, replicas: number): string[] {
-  const set = (property: string): string => `SET ("${property}" = "${replicas}");`;
+  const setClause = (property: string): string => `SET ("${property}" = "${replicas}");`;
   if (table.kind === 'view')
     return [
       comment(
         `Drop the materialized view ${tableNameForSql(table)}, and create it again with "replication_num" = "${replicas}".`,
       ),
     ];
+
   return [
-    `ALTER TABLE ${tableNameForSql(table)} MODIFY PARTITION (*) ${set('replication_num')}`,
+    `ALTER TABLE ${tableNameForSql(table)} MODIFY PARTITION (*) ${setClause('replication_num')}`,
     ...(table.kind === 'partitioned'
-      ? [`ALTER TABLE ${tableNameForSql(table)} ${set('default.replication_num')}`]
+      ? [`ALTER TABLE ${tableNameForSql(table)} ${setClause('default.replication_num')}`]
       : []),
   ];
 }
@@ -77,6 +83,7 @@ function replicaCountStatements(table: TableReplication, replicas: number): stri
 function regroupStatements(members: readonly [TableReplication, ...TableReplication[]], replicas: number): string[] {
   const { name = '', table_count = 0 } = members[0].colocation_group ?? {};
   if (members.length >= table_count) return members.map(table => colocateStatement(table, name));
+
   return [
     comment(`Other tables, such as dropped or empty ones, keep the group ${name} as it is. These get a new group.`),
     ...members.map(table => colocateStatement(table, `${name}_${replicas}`)),

@@ -85,8 +85,8 @@ export const allTabletGroups = memoize(
 
 /** Returns the tablets that have a replica on the BE with this BackendId, in any state. */
 export const tabletsOnBackend = (replicas: KnownOrUnknown<ReplicaMap>, id: string): KnownOrUnknown<TabletGroup[]> =>
-  mapKnown(allTabletGroups(replicas), all =>
-    all.filter(group => group.complete_backend_ids.includes(id) || group.flawed_backend_ids.includes(id)),
+  mapKnown(allTabletGroups(replicas), groups =>
+    groups.filter(group => group.complete_backend_ids.includes(id) || group.flawed_backend_ids.includes(id)),
   );
 
 /**
