@@ -17,7 +17,7 @@ export interface SqlConfigReconciler<S extends { readonly kind: string }> {
   /** Returns a clause for the plan's one-line summary, such as `labels 10.0.0.1`, from the steps' reasons and hosts. */
   headline?(steps: { readonly reasonsText: string; readonly hostsText: string }): string;
   /** Compares what StarRocks has with what is declared. */
-  differences(v: ClusterView): readonly SqlConfigDifference<S>[];
+  differences(view: ClusterView): readonly SqlConfigDifference<S>[];
   /** Returns the world after the statement. Called only while the cluster has a leader. */
   worldAfter(world: World, statement: S, desired: ClusterJson): World;
   /** Returns the state that this part of the configuration has in a newly created cluster, for simulations. */

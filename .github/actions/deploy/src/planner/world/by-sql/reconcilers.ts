@@ -55,6 +55,7 @@ const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }>
   nameInErrors: 'creating the user',
   differences({ rows, desired }) {
     if (rows?.deploy_user_missing !== true) return [];
+
     const reason = `${desired.user} does not exist yet, and gets root's password`;
     return [{ waveTitle: deployUserReconciler.stepTitle, nodeOrHost: null, reason, statement: { kind: 'createUser' } }];
   },
@@ -66,8 +67,8 @@ const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }>
 };
 
 /*
- * StarRocks accepts a storage volume that it cannot write to, and a cluster with tables cannot be founded again on
- * another one. So a deploy tests a write before it founds the cluster, and before it changes the volume.
+ * StarRocks accepts a storage volume that it cannot write to, and a cluster with tables cannot be bootstrapped again on
+ * another one. So a deploy tests a write before it bootstraps the cluster, and before it changes the volume.
  */
 
 /** Returns the operations that test a write to object storage from the node's machine; [] without shared data. */
@@ -88,12 +89,13 @@ export function endpointChangeOf({ desired: { shared_data }, rows }: ClusterView
   return from === to ? null : `endpoint ${from} → ${to}`;
 }
 
-function whyVolumeIsSet(v: ClusterView, volume: StorageVolume | null): string {
+function whyVolumeIsSet(view: ClusterView, volume: StorageVolume | null): string {
   if (volume === null) return 'the cluster has no storage volume yet';
   if (volume.is_up_to_date) return `${volume.name} is not the default`;
-  return (
-    endpointChangeOf(v) ?? (volume.keys_of_run === 'new' ? 'it gets new keys' : 'its properties or secrets differ')
-  );
+
+  const changeOtherThanEndpoint =
+    volume.keys_of_run === 'new' ? 'it gets new keys' : 'its properties or secrets differ';
+  return endpointChangeOf(view) ?? changeOtherThanEndpoint;
 }
 
 /** Creates the storage volume or updates its properties and secrets, and makes it the default volume. */
@@ -102,20 +104,22 @@ const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' 
   stepTitle: 'set the storage volume',
   nameInErrors: 'setting the storage volume',
   headline: ({ reasonsText }) => `sets the storage volume (${reasonsText})`,
-  differences(v) {
-    const found = v.rows?.volume;
-    if (found === undefined || (found?.is_up_to_date && found.is_default)) return [];
-    if (isHeldByOutdatedKeys(found)) return [];
-    const from = v.frontends.find(isSelectedAndReachable);
-    if (from === undefined) return [];
-    const reason = whyVolumeIsSet(v, found);
+  differences(view) {
+    const volume = view.rows?.volume;
+    if (volume === undefined || (volume?.is_up_to_date && volume.is_default)) return [];
+    if (isHeldByOutdatedKeys(volume)) return [];
+
+    const testingNode = view.frontends.find(isSelectedAndReachable);
+    if (testingNode === undefined) return [];
+
+    const reason = whyVolumeIsSet(view, volume);
     const statement = { kind: 'setVolume' } as const;
     return [
       {
         waveTitle: storageVolumeReconciler.stepTitle,
-        nodeOrHost: from.host.address,
+        nodeOrHost: testingNode.host.address,
         reason,
-        operationsBefore: objectStorageWriteTestOperations(v, from),
+        operationsBefore: objectStorageWriteTestOperations(view, testingNode),
         statement,
       },
     ];
@@ -127,9 +131,9 @@ const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' 
   founded: ({ shared_data }) => (shared_data === undefined ? {} : { volume: null }),
   reviewed(world, base, head) {
     const endpoint = base.shared_data && volumeEndpointOf(base.shared_data);
-    const current = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
+    const isUpToDate = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
     return updateClusterRows(world, rows =>
-      rows.volume ? { volume: { ...rows.volume, ...(endpoint && { endpoint }), is_up_to_date: current } } : {},
+      rows.volume ? { volume: { ...rows.volume, ...(endpoint && { endpoint }), is_up_to_date: isUpToDate } } : {},
     );
   },
   proofKey: (_, rows) => JSON.stringify(rows.volume) ?? '',
@@ -148,11 +152,12 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
   stepTitle: 'label SERVICE on HOST',
   nameInErrors: 'labelling the BE',
   headline: ({ hostsText }) => `labels ${hostsText}`,
-  differences: v =>
-    v.backends.flatMap((node): SqlConfigDifference<SetLocation>[] => {
+  differences: view =>
+    view.backends.flatMap((node): SqlConfigDifference<SetLocation>[] => {
       const { host, row } = node;
-      const location = wantedLocationLabel(v.world, host);
+      const location = wantedLocationLabel(view.world, host);
       if (isComputeNode(node) || row === null || location === null || row.location === location) return [];
+
       return [
         {
           waveTitle: 'set location labels',
@@ -185,16 +190,17 @@ export const variablesToRead = (
   { old_values_by_variable }: Pick<World, 'old_values_by_variable'>,
 ): string[] => Object.keys({ ...variables, ...old_values_by_variable });
 
-/** Whether a global variable has the wanted value. If `wanted` is null, it must have StarRocks' default. */
-export function variableHasValue(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
-  if (found === undefined) return false;
-  if (wanted === null) return found.isDefault;
+/** Whether a global variable has the expected value. If `expected` is null, it must have StarRocks' default. */
+export function variableHasValue(name: string, variable: GlobalVariable | undefined, expected: string | null): boolean {
+  if (variable === undefined) return false;
+  if (expected === null) return variable.isDefault;
+
   return name === 'sql_mode'
-    ? normalizeSqlMode(found.value) === normalizeSqlMode(wanted)
-    : confValueEqualsReportedValue(found.value, wanted);
+    ? normalizeSqlMode(variable.value) === normalizeSqlMode(expected)
+    : confValueEqualsReportedValue(variable.value, expected);
 }
 
-const SHOWN = 5;
+const VARIABLES_SHOWN = 5;
 
 /**
  * Sets global variables to their declared values. Resets a variable that was removed from cluster.yaml, if it still has
@@ -207,26 +213,31 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
   nameInErrors: 'setting global variables',
   headline: ({ reasonsText }) => `sets ${reasonsText}`,
   differences({ desired, world, rows }) {
-    const found = rows?.variables;
-    if (found === undefined) return [];
-    const left = Object.entries(world.old_values_by_variable ?? {}).flatMap(([name, old]) =>
-      old.some(value => variableHasValue(name, found[name], value)) ? [[name, null] as const] : [],
+    const variables = rows?.variables;
+    if (variables === undefined) return [];
+
+    const resets = Object.entries(world.old_values_by_variable ?? {}).flatMap(([name, oldValues]) =>
+      oldValues.some(value => variableHasValue(name, variables[name], value)) ? [[name, null] as const] : [],
     );
-    const changes = [...Object.entries(desired.variables ?? {}), ...left].filter(
-      ([name, wanted]) => !variableHasValue(name, found[name], wanted),
+    const changes = [...Object.entries(desired.variables ?? {}), ...resets].filter(
+      ([name, newValue]) => !variableHasValue(name, variables[name], newValue),
     );
     if (changes.length === 0) return [];
+
     const shown = (value: string | null) => (value === '' ? 'empty' : (value ?? 'default'));
-    const texts = changes.map(([name, wanted]) => {
-      const was = found[name]?.value;
-      return was === undefined ? `${name} = ${shown(wanted)}` : `${name} ${shown(was)} → ${shown(wanted)}`;
+    const texts = changes.map(([name, newValue]) => {
+      const oldValue = variables[name]?.value;
+      return oldValue === undefined
+        ? `${name} = ${shown(newValue)}`
+        : `${name} ${shown(oldValue)} → ${shown(newValue)}`;
     });
+
     const statement = { kind: 'setVariables', valuesByName: Object.fromEntries(changes) } as const;
     return [
       {
         waveTitle: globalVariablesReconciler.stepTitle,
         nodeOrHost: null,
-        reason: abbreviateList(texts, SHOWN),
+        reason: abbreviateList(texts, VARIABLES_SHOWN),
         statement,
       },
     ];
@@ -235,16 +246,18 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
     updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(valuesByName) } })),
   founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
   reviewed(world, base, head) {
-    const left = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
-    const old_values_by_variable = Object.fromEntries(left.map(([name, value]) => [name, [value]]));
-    const found = variablesToRead(head, { old_values_by_variable }).flatMap(name => {
+    const removed = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
+    const old_values_by_variable = Object.fromEntries(removed.map(([name, value]) => [name, [value]]));
+
+    const variablesAtBase = variablesToRead(head, { old_values_by_variable }).flatMap(name => {
       const byDefault = sqlVariableDefault(name, base.version);
       const value = base.variables?.[name] ?? byDefault;
       return value === undefined ? [] : [[name, { value, isDefault: value === byDefault }] as const];
     });
-    if (left.length === 0 && head.variables === undefined) return world;
+
+    if (removed.length === 0 && head.variables === undefined) return world;
     return updateClusterRows({ ...world, old_values_by_variable }, () => ({
-      variables: Object.fromEntries(found),
+      variables: Object.fromEntries(variablesAtBase),
     }));
   },
   proofKey: (_, rows) => JSON.stringify(rows.variables) ?? '',
@@ -280,7 +293,10 @@ export const SQL_STEP_TITLES = Object.fromEntries(
 ) as Readonly<Record<SqlStepAction, string>>;
 
 export const sqlStateOfNewCluster = (desired: ClusterJson): Partial<ClusterStatusRows> =>
-  Object.assign({}, ...sqlReconcilers.map(([, entry]) => entry.founded?.(desired)));
+  Object.assign({}, ...sqlReconcilers.map(([, reconciler]) => reconciler.founded?.(desired)));
 
 export const withSqlStateOfBaseCommit = (world: World, base: ClusterJson, head: ClusterJson): World =>
-  sqlReconcilers.reduce((at, [, entry]) => entry.reviewed?.(at, base, head) ?? at, world);
+  sqlReconcilers.reduce(
+    (worldSoFar, [, reconciler]) => reconciler.reviewed?.(worldSoFar, base, head) ?? worldSoFar,
+    world,
+  );

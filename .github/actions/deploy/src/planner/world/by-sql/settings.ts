@@ -12,7 +12,7 @@ import { isServing } from '../nodes/node-state.ts';
 import { nodeHostAndPort } from '../nodes/placement.ts';
 import { confPath } from '../settings/live-changes.ts';
 import { settingDriftOfNode, withSettingDriftCleared } from '../settings/setting-drift.ts';
-import { type LiveSettingChange, nodeKey, type World } from '../world.ts';
+import { type LiveSettingChange, nodeKey, type SettingDrift, type World } from '../world.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 
 /** Changes settings of a running node until its process ends. An FE passes them on to all other FEs. */
@@ -41,17 +41,17 @@ export const liveSettingsReconciler: SqlConfigReconciler<SetSettingsStatement> =
   kind: 'setSettings',
   stepTitle: 'change settings of SERVICE on HOST live',
   nameInErrors: 'changing settings of',
-  differences(v) {
-    const all = inTrialOrder(v).flatMap(node => differenceOf(v, node) ?? []);
-    const first = all.find(({ statement }) =>
-      settingAssignmentKeys(statement).some(one => !v.progress.tried_setting_assignments?.includes(one)),
-    );
-    if (first === undefined) return all;
+  differences(view) {
+    const differences = inTrialOrder(view).flatMap(node => differenceOf(view, node) ?? []);
+    const isUntried = (key: string): boolean => !view.progress.tried_setting_assignments?.includes(key);
+    const trial = differences.find(({ statement }) => settingAssignmentKeys(statement).some(isUntried));
+    if (trial === undefined) return differences;
+
     return [
       {
-        ...first,
+        ...trial,
         waveTitle: 'try settings on one node first',
-        statement: { ...first.statement, is_first_trial: true },
+        statement: { ...trial.statement, is_first_trial: true },
       },
     ];
   },
@@ -87,49 +87,52 @@ const inTrialOrder = ({ frontends, backends, rows }: ClusterView): ClusterNode[]
 ];
 
 /** Whether this run can change settings of the running node by SQL. */
-export function canChangeSettingsLive(v: ClusterView, node: ClusterNode): boolean {
+export function canChangeSettingsLive(view: ClusterView, node: ClusterNode): boolean {
   const { service, container, row } = node;
   if (!isSelectedAndReachable(node) || !isServing(node) || container === null || row === null) return false;
   if (container.digest_needing_restart === service.digest) return false;
   // An FE sends no statement to a BE on its blacklist.
-  if ('id' in row && blacklistedIds(v.world).has(row.id)) return false;
+  if ('id' in row && blacklistedIds(view.world).has(row.id)) return false;
+
   // An FE passes the statement on to all other FEs, so the run must be allowed to change them all.
   return service.kind === 'fe'
-    ? v.frontends.every(one => one.isSelectedForRun || one.host.maintenance)
-    : mayUpdate(v, row);
+    ? view.frontends.every(frontend => frontend.isSelectedForRun || frontend.host.maintenance)
+    : mayUpdate(view, row);
 }
 
 /** Whether this run gives the running node a changed conf file without a restart. */
-export const takesNewConfLive = (v: ClusterView, node: ClusterNode): boolean =>
-  !isContainerUpToDate(node) && differenceOf(v, node) !== null;
+export const takesNewConfLive = (view: ClusterView, node: ClusterNode): boolean =>
+  !isContainerUpToDate(node) && differenceOf(view, node) !== null;
 
-function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<SetSettingsStatement> | null {
+function differenceOf(view: ClusterView, node: ClusterNode): SqlConfigDifference<SetSettingsStatement> | null {
   const { key, host, service, container } = node;
-  const change = changeOf(v, node);
+  const change = pendingLiveChange(view, node);
   // A node that differs in more than live settings restarts instead.
   if (container === null || (change === null && !isContainerUpToDate(node))) return null;
-  const drift = settingDriftOfNode(v.world, key).flatMap(({ value_to_send, ...one }) =>
-    value_to_send === undefined ? [] : [{ ...one, value_to_send }],
+
+  const drift = settingDriftOfNode(view.world, key).flatMap(({ value_to_send, ...setting }) =>
+    value_to_send === undefined ? [] : [{ ...setting, value_to_send }],
   );
   const values = {
     ...Object.fromEntries(drift.map(({ name, value_to_send }) => [name, value_to_send])),
     ...change?.settings,
   };
-  if (Object.keys(values).length === 0 || !canChangeSettingsLive(v, node)) return null;
-  const [path, expects, digest] = [change?.conf_path ?? confPath(host, service.name), container.digest, service.digest];
-  const again = Object.entries(change?.settings ?? {}).filter(([name]) => drift.every(one => one.name !== name));
+  if (Object.keys(values).length === 0 || !canChangeSettingsLive(view, node)) return null;
+
+  const { digest } = service;
+  const path = change?.conf_path ?? confPath(host, service.name);
   const envPaths = change?.env_path === undefined || isContainerUpToDate(node) ? [] : [change.env_path];
-  const texts = [path, ...envPaths].flatMap(one => v.world.change_texts_by_conf?.[`${host.address}/${one}`] ?? []);
   const reasons = [
     ...(isContainerUpToDate(node)
-      ? again.map(([name, value]) => `${name} = ${value} again`)
-      : [texts.join(', ') || `${path} differs`]),
+      ? describeRepeatedSettings(change, drift)
+      : [describeFiles(view, node, path, envPaths)]),
     ...drift.map(({ name, running_value, expected_value }) => `${name} ${running_value} → ${expected_value}`),
   ];
+
   const process = {
     host: host.address,
     service: service.name,
-    expected_digest: expects,
+    expected_digest: container.digest,
     started_at: container.started_at,
   };
   return {
@@ -142,28 +145,46 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
       service: service.name,
       node: nodeHostAndPort(node),
       settings: values,
-      expected_digest: expects,
+      expected_digest: container.digest,
       digest,
       ...(change?.rollback_values !== undefined && { rollback_values: change.rollback_values }),
     },
     operationsAfter: [
       // A container must not count for the new digest while a restart would bring the old value back.
       ...envPaths.map(
-        one => ({ kind: 'refresh', host: host.address, digest: host.digest, only_paths: [one] }) as const,
+        envPath => ({ kind: 'refresh', host: host.address, digest: host.digest, only_paths: [envPath] }) as const,
       ),
       { kind: 'settle', ...process, digest, conf_path: path },
     ],
   };
 }
 
+/** Names the settings that a killed run may have changed, and that are sent again although they show no drift. */
+const describeRepeatedSettings = (change: LiveSettingChange | null, drift: readonly SettingDrift[]): string[] =>
+  Object.entries(change?.settings ?? {})
+    .filter(([name]) => drift.every(drifted => drifted.name !== name))
+    .map(([name, value]) => `${name} = ${value} again`);
+
+/** Names the changed settings in these files of the node; only the conf file if their old texts are unknown. */
+function describeFiles(
+  { world }: ClusterView,
+  { host }: ClusterNode,
+  path: string,
+  envPaths: readonly string[],
+): string {
+  const texts = [path, ...envPaths].flatMap(file => world.change_texts_by_conf?.[`${host.address}/${file}`] ?? []);
+  return texts.join(', ') || `${path} differs`;
+}
+
 /**
  * Returns the settings that the node can change live to match cluster.yaml; null if there are none, or if its container
  * differs in other ways too.
  */
-function changeOf({ world }: ClusterView, node: ClusterNode): LiveSettingChange | null {
+function pendingLiveChange({ world }: ClusterView, node: ClusterNode): LiveSettingChange | null {
   const { container, service } = node;
   const change = world.live_changes_by_node?.[node.key];
   if (container === null || (isContainerUpToDate(node) && !isChanging(container))) return null;
+
   return change?.from_digest === container.digest && change.to_digest === service.digest ? change : null;
 }
 

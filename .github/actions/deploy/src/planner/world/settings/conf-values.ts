@@ -10,9 +10,12 @@ export const javaOptionsOf = (conf: ReadonlyMap<string, string>): string =>
 
 /** Returns the heap in MiB. start_fe.sh uses 8192 MiB if the conf names none; of several, Java uses the last. */
 export function heapMib(conf: ReadonlyMap<string, string>): number {
-  const last = [...javaOptionsOf(conf).matchAll(/-Xmx(\d+)([kmgt]?)\b/gi)].at(-1);
-  if (last === undefined) return 8192;
-  return (Number(last[1]) * 1024 ** ' kmgt'.indexOf(last[2]?.toLowerCase() || ' ')) / 2 ** 20;
+  const lastOption = [...javaOptionsOf(conf).matchAll(/-Xmx(\d+)([kmgt]?)\b/gi)].at(-1);
+  if (lastOption === undefined) return 8192;
+
+  const [, amount, unit] = lastOption;
+  const bytesPerUnit = 1024 ** ' kmgt'.indexOf(unit?.toLowerCase() || ' ');
+  return (Number(amount) * bytesPerUnit) / 2 ** 20;
 }
 
 /** Returns a value as a conf file has it: StarRocks shows a list as `[a, b]`. */
@@ -40,26 +43,33 @@ type Variables = Readonly<Record<string, string>>;
 
 /** Reads a conf file or an env file that the compiler wrote, and fills in ${VARIABLES} as StarRocks does. */
 export const parseCompiledConf = (text: string, env: Variables): Map<string, string> =>
-  filledIn(assignments(text), env);
+  withVariablesFilledIn(parseAssignments(text), env);
 
 /**
  * Parses a hand-written conf file as the node would. Names in capitals follow the rules of the start script. An FE
  * reads the other lines as Java properties, and a BE or CN reads them one by one (configbase.cpp).
  */
 export function parseHandWrittenConf(kind: 'fe' | 'be' | 'cn', text: string, env: Variables): Map<string, string> {
-  const isOfScript = ([name]: Setting): boolean => /^[A-Z][A-Z0-9_]*$/.test(name);
+  const isScriptSetting = ([name]: Setting): boolean => /^[A-Z][A-Z0-9_]*$/.test(name);
   // The script's `read` joins a line that ends with a backslash to the next one.
-  const ofScript = assignments(text.replace(/\\(.)/gs, (pair, next) => (next === '\n' ? '' : pair)));
-  const ofNode =
+  const scriptSettings = parseAssignments(text.replace(/\\(.)/gs, (pair, next) => (next === '\n' ? '' : pair)));
+  const nodeSettings =
     kind === 'fe'
-      ? properties(text)
-      : assignments(text).map(([name, value]): Setting => [name.replace(/^doris_/, ''), value]);
-  return filledIn([...ofScript.filter(isOfScript), ...ofNode.filter(one => !isOfScript(one))], env);
+      ? parseProperties(text)
+      : parseAssignments(text).map(([name, value]): Setting => [name.replace(/^doris_/, ''), value]);
+
+  return withVariablesFilledIn(
+    [...scriptSettings.filter(isScriptSetting), ...nodeSettings.filter(setting => !isScriptSetting(setting))],
+    env,
+  );
 }
 
-const filledIn = (settings: readonly Setting[], env: Variables): Map<string, string> =>
+const withVariablesFilledIn = (settings: readonly Setting[], env: Variables): Map<string, string> =>
   new Map(
-    settings.map(([name, value]) => [name, value.replace(/\$\{(\w+)\}/g, (whole, one: string) => env[one] ?? whole)]),
+    settings.map(([name, value]) => [
+      name,
+      value.replace(/\$\{(\w+)\}/g, (whole, variable: string) => env[variable] ?? whole),
+    ]),
   );
 
 /**
@@ -69,12 +79,12 @@ const filledIn = (settings: readonly Setting[], env: Variables): Map<string, str
 const ASSIGNMENT = /^[ \t\f]*([A-Za-z_][\w.]*)[ \t\f]*=[ \t\f]*(.*?)[ \t\f\r]*$/;
 
 /**
- * Matches a line of a Java properties file, where `=`, `:` or a blank follows the key. Without `=`, the key must
+ * Matches a line of a Java properties file, where `=`, `:` or a space follows the key. Without `=`, the key must
  * contain `_`, as every setting does, so that a stray sentence does not match.
  */
 const PROPERTY = /^(?:([A-Za-z_][\w.]*)[ \t\f]*=|([a-z][a-z0-9]*_\w*)(?:[ \t\f]*:|[ \t\f]))[ \t\f]*(.*?)[ \t\f]*$/;
 
-const assignments = (text: string): Setting[] =>
+const parseAssignments = (text: string): Setting[] =>
   text.split('\n').flatMap((line): Setting[] => {
     const [, name, value = ''] = ASSIGNMENT.exec(line) ?? [];
     return name === undefined ? [] : [[name, value]];
@@ -85,14 +95,14 @@ const LOGICAL_LINE = /[#!].*|(?:[^\s\\]|[^\S \t\f\n]|\\[\s\S]?)(?:[^\n\\]|\\[\s\
 
 const ESCAPES: Variables = { t: '\t', n: '\n', r: '\r', f: '\f' };
 
-function properties(text: string): Setting[] {
+function parseProperties(text: string): Setting[] {
   const lines = text.replace(/\r\n?/g, '\n').match(LOGICAL_LINE) ?? [];
   return lines.flatMap((line): Setting[] => {
     const joined = line.replace(/\\(?:\n[ \t\f]*|$|(.))/g, (pair, escaped) => (escaped === undefined ? '' : pair));
     const [, assigned, name = assigned, value = ''] = PROPERTY.exec(joined) ?? [];
-    const plain = value.replace(/\\(?:u([0-9a-fA-F]{4})|(.))/g, (_, code: string | undefined, sign: string) =>
+    const unescaped = value.replace(/\\(?:u([0-9a-fA-F]{4})|(.))/g, (_, code: string | undefined, sign: string) =>
       code === undefined ? (ESCAPES[sign] ?? sign) : String.fromCharCode(Number.parseInt(code, 16)),
     );
-    return name === undefined ? [] : [[name, plain]];
+    return name === undefined ? [] : [[name, unescaped]];
   });
 }

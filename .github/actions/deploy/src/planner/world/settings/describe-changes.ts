@@ -11,9 +11,9 @@ import { diffLiveSettings } from './live-changes.ts';
 export const isKeyValueFile = (path: string): boolean => /\.(conf|env)$/.test(path);
 
 /** A change whose values have more characters than this, such as JVM options, is shown without its values. */
-const LONGEST = 60;
+const MAX_VALUES_LENGTH = 60;
 
-const SHOWN = 3;
+const CHANGES_SHOWN = 3;
 
 /**
  * Names the settings that differ between two versions of a conf file or env file: `qe_max_connection 4096 → 4097`.
@@ -28,28 +28,33 @@ export function describeFileChanges(path: string, release: string, before: strin
     const unread = envKeysForJoiningCluster(path);
     return describeSettingChanges(withoutEnvKeys(before, unread), withoutEnvKeys(after, unread));
   }
+
   const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
   const live = diffLiveSettings(node, release, {
     deployedConfText: before,
     declaredConfText: after,
     settingsBeingChanged: [],
   });
-  const [free, costly] = [true, false].map(isLive => {
-    const part = (text: string) =>
-      new Map([...parseCompiledConf(text, {})].filter(([name]) => name in live === isLive));
-    return describeValueChanges(part(before), part(after));
-  });
-  return free && costly
-    ? `${costly} needs the restart, and ${free} comes with it`
+
+  const describeChangesOf = (isIncluded: (name: string) => boolean): string => {
+    const valuesIn = (text: string) => new Map([...parseCompiledConf(text, {})].filter(([name]) => isIncluded(name)));
+    return describeValueChanges(valuesIn(before), valuesIn(after));
+  };
+  const liveChanges = describeChangesOf(name => name in live);
+  const restartChanges = describeChangesOf(name => !(name in live));
+
+  return liveChanges && restartChanges
+    ? `${restartChanges} needs the restart, and ${liveChanges} comes with it`
     : describeSettingChanges(before, after);
 }
 
 /** Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does. */
-export function describeValueChanges(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {
-  const names = [...new Set([...was.keys(), ...is.keys()])].filter(name => was.get(name) !== is.get(name));
-  const changes = [...new Set(names.map(name => changeOf(name, was.get(name), is.get(name))))];
-  const more = changes.length > SHOWN ? ` and ${changes.length - SHOWN} more settings` : '';
-  return `${changes.slice(0, SHOWN).join(', ')}${more}`;
+export function describeValueChanges(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): string {
+  const names = [...new Set([...before.keys(), ...after.keys()])].filter(name => before.get(name) !== after.get(name));
+  const changes = [...new Set(names.map(name => describeChange(name, before.get(name), after.get(name))))];
+
+  const moreNote = changes.length > CHANGES_SHOWN ? ` and ${changes.length - CHANGES_SHOWN} more settings` : '';
+  return `${changes.slice(0, CHANGES_SHOWN).join(', ')}${moreNote}`;
 }
 
 /** The variables of the env files that people know by another name, which is their key in cluster.yaml. */
@@ -71,15 +76,18 @@ function withUnit(variable: string, value: string | undefined): string | undefin
   return mib % 1024 === 0 ? `${mib / 1024}G` : `${mib}M`;
 }
 
-function changeOf(variable: string, before: string | undefined, after: string | undefined): string {
-  const [was, is] = [withUnit(variable, before), withUnit(variable, after)];
+function describeChange(variable: string, before: string | undefined, after: string | undefined): string {
+  const oldValue = withUnit(variable, before);
+  const newValue = withUnit(variable, after);
   const name = KEYS_BY_VARIABLE.get(variable) ?? variable;
   // These values are paths inside the container, which nobody has written.
   if (name === 'be.storage') return `a change to ${name}`;
-  const values = [was ?? '', is ?? ''];
-  if (values.some(value => holdsSecret(name, value)) || values.join('').length > LONGEST) return `a change to ${name}`;
-  if (was === undefined) return `${name} = ${is}`;
-  return `${name} ${was} → ${is ?? 'default'}`;
+
+  const values = [oldValue ?? '', newValue ?? ''];
+  if (values.some(value => holdsSecret(name, value)) || values.join('').length > MAX_VALUES_LENGTH)
+    return `a change to ${name}`;
+  if (oldValue === undefined) return `${name} = ${newValue}`;
+  return `${name} ${oldValue} → ${newValue ?? 'default'}`;
 }
 
 /** The files of a machine from which Compose makes its containers. */
@@ -102,21 +110,26 @@ export function describeContainerDefinitionChanges(
   }: { readonly deployedText: ReadDefinitionFile; readonly declaredText: ReadDefinitionFile },
 ): Readonly<Record<string, string>> {
   // Machines of the same shape have the same Compose file.
-  const parsed = new Map<string, Keys>();
+  const servicesByCompose = new Map<string, Keys>();
   const valuesIn = ([compose = '', env = '']: readonly (string | undefined)[], service: string) => {
-    const services = parsed.get(compose) ?? servicesIn(compose);
-    parsed.set(compose, services);
+    const services = servicesByCompose.get(compose) ?? servicesIn(compose);
+    servicesByCompose.set(compose, services);
     return services[service] === undefined
       ? undefined
       : valuesOf(keysOf(services[service]), parseCompiledConf(env, {}));
   };
+
   const changes = hosts.flatMap(host => {
     const before = CONTAINER_DEFINITION_FILES.map(path => deployedText(host.address, path));
     const after = CONTAINER_DEFINITION_FILES.map(path => declaredText(host.address, path));
-    if (before.every((text, at) => text === after[at])) return [];
+    if (before.every((text, index) => text === after[index])) return [];
+
     return nodeServicesOf(host).flatMap(({ name }) => {
-      const [was, is] = [valuesIn(before, name), valuesIn(after, name)];
-      const change = was === undefined || is === undefined ? '' : describeValueChanges(was, is);
+      const oldValues = valuesIn(before, name);
+      const newValues = valuesIn(after, name);
+      if (oldValues === undefined || newValues === undefined) return [];
+
+      const change = describeValueChanges(oldValues, newValues);
       return change === '' ? [] : [[nodeKey(host.address, name), change] as const];
     });
   });
@@ -141,22 +154,27 @@ export function servicesIn(compose: string): Keys {
  */
 function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
   const { environment, ulimits, command, cpuset, cpu_quota, 'x-memory-nodes': memory_nodes } = service;
+
   // `environment` is a list in a compiled file, but a mapping in one that `docker compose config` saved on a machine.
   const variables = Array.isArray(environment)
     ? environment.map(line => String(line).split(/=(.*)/s))
     : Object.entries(keysOf(environment));
+
   const words = Array.isArray(command) ? command.map(String) : [];
-  const run_as = words.find((_, at) => words[at - 1]?.endsWith('/as-user.sh'));
-  const namesAt = words.findIndex(word => word.endsWith('/with-names.sh'));
-  const extra_hosts = namesAt < 0 ? undefined : words.slice(namesAt + 1, words.indexOf('--')).join(', ');
+  const run_as = words.find((_, index) => words[index - 1]?.endsWith('/as-user.sh'));
+  const namesIndex = words.findIndex(word => word.endsWith('/with-names.sh'));
+  const extra_hosts = namesIndex < 0 ? undefined : words.slice(namesIndex + 1, words.indexOf('--')).join(', ');
   const limits = Object.entries(keysOf(ulimits)).map(([name, limit]) => [name, keysOf(limit)['hard'] ?? limit]);
+
   const filledIn = (value: unknown): string =>
     String(value).replace(/\$\$|\$\{(\w+)\}/g, (whole, name?: string) =>
       name === undefined ? '$' : (env.get(name) ?? whole),
     );
+
+  const options = Object.entries({ run_as, extra_hosts, cpuset, memory_nodes, cpu_quota });
   return new Map(
-    [...variables, ...Object.entries({ run_as, extra_hosts, cpuset, memory_nodes, cpu_quota }), ...limits].flatMap(
-      ([name, value]) => (value === undefined ? [] : [[String(name), filledIn(value)] as const]),
+    [...variables, ...options, ...limits].flatMap(([name, value]) =>
+      value === undefined ? [] : [[String(name), filledIn(value)] as const],
     ),
   );
 }

@@ -26,6 +26,7 @@ const editedFilesOf = ({ machine, service }: ClusterNode): EditedFile[] =>
 /** An adopted container reads none of our files. */
 export function staleFilesOf({ host, service, machine, container }: ClusterNode): string[] {
   if (machine === null || container === null || container.is_adopted === true) return [];
+
   const stale = staleFiles(host, machine);
   return host.files.flatMap(file => (file.service === service.name && stale.includes(file.path) ? file.path : []));
 }
@@ -45,12 +46,15 @@ function editedLines(node: ClusterNode, file: EditedFile, text: string | null, t
   const { path, uploaded_text } = file;
   // Without the upload, a hand edit looks like a change of cluster.yaml.
   if (text === null || (uploaded_text === null && !isContainerUpToDate(node))) return [];
-  const linesOf = (one = ''): Map<string, string> =>
+
+  const linesOf = (fileText = ''): Map<string, string> =>
     path.endsWith('.env')
-      ? parseCompiledConf(withoutEnvKeys(one, envKeysForJoiningCluster(path)), {})
-      : parseHandWrittenConf(node.service.kind, one, {});
-  const [declared, edited] = [linesOf(texts.declaredText(node.host.address, path)), linesOf(text)];
+      ? parseCompiledConf(withoutEnvKeys(fileText, envKeysForJoiningCluster(path)), {})
+      : parseHandWrittenConf(node.service.kind, fileText, {});
+  const declared = linesOf(texts.declaredText(node.host.address, path));
+  const edited = linesOf(text);
   const uploaded = uploaded_text === null ? declared : linesOf(uploaded_text);
+
   return [...new Set([...declared.keys(), ...edited.keys()])]
     .map(name => ({ name, declared: declared.get(name), edited: edited.get(name) }))
     .filter(line => line.edited !== line.declared && line.edited !== uploaded.get(line.name));
@@ -61,6 +65,7 @@ export const changesByHand = (node: ClusterNode, texts: ConfTexts): { path: stri
   editedFilesOf(node).flatMap(file => {
     const lines = editedLines(node, file, file.current_text, texts);
     if (lines.length === 0) return [];
+
     const valuesOf = (side: 'declared' | 'edited') =>
       new Map(lines.flatMap(({ name, [side]: value }) => (value === undefined ? [] : [[name, value] as const])));
     return { path: file.path, changes: describeValueChanges(valuesOf('declared'), valuesOf('edited')) };
@@ -99,21 +104,27 @@ export function handEditsInForce(
   shown: readonly RunningSetting[],
 ): SettingDrift[] {
   if (!isContainerRunning(node)) return [];
+
   const { kind } = node.service;
   const release = observedReleases(node).reported ?? desired.version;
-  const all = editedFilesOf(node).flatMap(file => {
+
+  const edits = editedFilesOf(node).flatMap(file => {
     const current = editedLines(node, file, file.current_text, texts);
     const loaded = editedLines(node, file, file.loaded_text, texts);
+
     return [...loaded, ...current].flatMap((line): SettingDrift[] => {
       const { declared, edited } = line;
       // A variable has the name of its setting in capitals.
       const name = file.path.endsWith('.env') ? line.name.toLowerCase() : line.name;
-      const setting = shown.find(one => one.name === name || one.aliases.includes(name));
+      const setting = shown.find(running => running.name === name || running.aliases.includes(name));
       const byDefault = setting?.defaultValue ?? settingDefault(kind, name, release) ?? undefined;
       if (runsWith(setting, declared ?? byDefault)) return [];
+
       const live = valueForLiveSettingChange(kind, name, declared, release);
-      const mayBeUndoneBySql = live !== null && current.every(one => one.name !== line.name);
-      if (!runsWith(setting, edited ?? byDefault) && (mayBeUndoneBySql || !loaded.includes(line))) return [];
+      const mayBeUndoneBySql = live !== null && current.every(currentLine => currentLine.name !== line.name);
+      const isInForce = runsWith(setting, edited ?? byDefault) || (loaded.includes(line) && !mayBeUndoneBySql);
+      if (!isInForce) return [];
+
       return [
         {
           name: setting === undefined ? line.name : name,
@@ -126,7 +137,8 @@ export function handEditsInForce(
       ];
     });
   });
-  return [...new Map(all.map(drift => [drift.name, drift])).values()];
+
+  return [...new Map(edits.map(drift => [drift.name, drift])).values()];
 }
 
 const runsWith = (setting: RunningSetting | undefined, written: string | undefined): boolean =>

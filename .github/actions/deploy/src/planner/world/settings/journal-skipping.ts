@@ -41,10 +41,10 @@ function skippingOf(confText: string, release: string): Skipping {
   return skipping;
 }
 
-/** Returns the settings of `skipping` that skip an entry which `other` does not. */
-function skippedOnlyBy(skipping: Skipping, other: Skipping): Record<string, string> {
+/** Returns the settings of `skipping` that skip an entry which `baseline` does not. */
+function skippedOnlyBy(skipping: Skipping, baseline: Skipping): Record<string, string> {
   const skipsMore = ([name, value]: readonly [string, string]): boolean =>
-    value.split(',').some(part => other.get(name)?.split(',').includes(part) !== true);
+    value.split(',').some(part => baseline.get(name)?.split(',').includes(part) !== true);
   return Object.fromEntries([...skipping].filter(skipsMore));
 }
 

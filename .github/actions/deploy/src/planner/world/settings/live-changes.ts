@@ -7,7 +7,8 @@ import { beEnvPrefix } from '#compiler/emit/service-folders.ts';
 import { confValueKind } from '#compiler/releases/known-settings.ts';
 import { type FeOrBe, settingDefault, takesEffectWithoutRestart } from '#compiler/releases/live-settings.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
-import { nodeServicesOf, servicePlacementsOf } from '../nodes/placement.ts';
+import type { Container } from '../machines/observed-machine.ts';
+import { nodeServicesOf, type ServicePlacement, servicePlacementsOf } from '../nodes/placement.ts';
 import { findNodeContainer, type LiveSettingChange, type MemoryChange, nodeKey, type World } from '../world.ts';
 import { parseCompiledConf, parseConfBoolean, toConfSyntax } from './conf-values.ts';
 
@@ -21,64 +22,98 @@ export type MachineFileReader = (address: string, path: string) => string | unde
  */
 export function findLiveSettingChanges(
   desired: ClusterJson,
-  { declaredText, deployedText, recordedDigests }: Omit<LiveChangeSources, 'runningMemoryLimitBytes'>,
+  texts: ConfSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, LiveSettingChange>> {
-  const { hosts, version } = desired;
-  const shared = new RenderCache();
-  const found: Record<string, LiveSettingChange> = {};
-  for (const host of hosts) {
-    for (const { name, kind, digest } of nodeServicesOf(host)) {
-      const key = nodeKey(host.address, name);
-      const { digest: from, settings_being_changed = [] } = findNodeContainer(world.hosts, key) ?? {};
-      const path = confPath(host, name);
-      const [before, after] = [deployedText(host.address, path), declaredText(host.address, path)];
-      if (from === undefined || before === undefined || after === undefined) continue;
-      if (from === digest && settings_being_changed.length === 0) continue;
-      const envPath = `${name}.env`;
-      const [oldEnv = '', env = ''] = [deployedText(host.address, envPath), declaredText(host.address, envPath)];
-      const diff = (deployedConfText: string, declaredConfText: string) =>
-        diffLiveSettings(kind, version, {
-          deployedConfText,
-          declaredConfText,
-          settingsBeingChanged: settings_being_changed,
-        });
-      const [was, is] = [withVariables(before, oldEnv), withVariables(after, env)];
-      const settings = diff(was, is);
-      const names = Object.keys(settings);
-      if (names.length === 0) continue;
-      const lines = parseCompiledConf(after, {});
-      const variableOfSetting = (one: string) => /^\$\{(\w+)\}$/.exec(lines.get(one) ?? '')?.[1];
-      const variables = names.flatMap(one => variableOfSetting(one) ?? []);
-      const texts = new Map(host.files.map(file => [file.path, declaredText(host.address, file.path) ?? '']));
-      const isOf = (one: string, confText: string, envText: string) => {
-        const all = digestInputsFromHostFolder(
-          host,
-          name,
-          new Map([...texts, [path, confText], [envPath, envText]]),
-          shared,
-        );
-        return isContainerDigestCurrent(one, all, version, recordedDigests.get(`${host.address} ${name}`) ?? []);
-      };
-      // The change is live only if putting the old values back gives exactly the container's digest.
-      const oldLines = withOld(after, before, new Set(names.filter(one => variableOfSetting(one) === undefined)));
-      if (!isOf(digest, after, env) || !isOf(from, oldLines, withOldVariables(env, oldEnv, variables))) continue;
-      found[key] = {
-        from_digest: from,
-        to_digest: digest,
-        conf_path: path,
-        ...(variables.length > 0 && { env_path: envPath }),
-        settings,
-        rollback_values: diff(is, was),
-      };
+  const sources: DigestSources = { ...texts, version: desired.version, cache: new RenderCache() };
+  const isSameOnAllFrontends = sameOnAllFrontendsPredicate(desired, texts.declaredText);
+  const changesByKey: Record<string, LiveSettingChange> = {};
+
+  for (const host of desired.hosts) {
+    for (const service of nodeServicesOf(host)) {
+      const key = nodeKey(host.address, service.name);
+      const container = findNodeContainer(world.hosts, key);
+      const change = container === undefined ? null : liveChangeOf(sources, { host, service }, container);
+      if (change === null) continue;
+
+      const suitsOtherNodes = service.kind !== 'fe' || Object.entries(change.settings).every(isSameOnAllFrontends);
+      if (suitsOtherNodes) changesByKey[key] = change;
     }
   }
-  const isForAll = sameOnAllFrontendsPredicate(desired, declaredText);
-  return Object.fromEntries(
-    Object.entries(found).filter(
-      ([key, { settings }]) => !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isForAll),
-    ),
-  );
+
+  return changesByKey;
+}
+
+type ConfSources = Omit<LiveChangeSources, 'runningMemoryLimitBytes'>;
+
+/** Everything that the digest of a node's container is computed from. */
+interface DigestSources extends ConfSources {
+  readonly version: string;
+  readonly cache: RenderCache;
+}
+
+type DeclaredNode = Pick<ServicePlacement, 'host' | 'service'>;
+
+/** Whether the node's declared files give this digest, once the files in `replacedTexts` have those texts. */
+function givesDigest(
+  { declaredText, recordedDigests, version, cache }: DigestSources,
+  { host, service: { name } }: DeclaredNode,
+  digest: string,
+  replacedTexts: Readonly<Record<string, string>>,
+): boolean {
+  const texts = new Map(host.files.map(({ path }) => [path, declaredText(host.address, path) ?? '']));
+  for (const [path, text] of Object.entries(replacedTexts)) texts.set(path, text);
+
+  const inputs = digestInputsFromHostFolder(host, name, texts, cache);
+  return isContainerDigestCurrent(digest, inputs, version, recordedDigests.get(`${host.address} ${name}`) ?? []);
+}
+
+/** Returns null if the container lacks no live setting, or differs from its definition in anything else too. */
+function liveChangeOf(sources: DigestSources, node: DeclaredNode, container: Container): LiveSettingChange | null {
+  const { declaredText, deployedText, version } = sources;
+  const { host, service } = node;
+  const { settings_being_changed: settingsBeingChanged = [] } = container;
+
+  const path = confPath(host, service.name);
+  const oldConf = deployedText(host.address, path);
+  const newConf = declaredText(host.address, path);
+  if (oldConf === undefined || newConf === undefined) return null;
+  if (container.digest === service.digest && settingsBeingChanged.length === 0) return null;
+
+  const envPath = `${service.name}.env`;
+  const oldEnv = deployedText(host.address, envPath) ?? '';
+  const newEnv = declaredText(host.address, envPath) ?? '';
+  const oldValues = withVariables(oldConf, oldEnv);
+  const newValues = withVariables(newConf, newEnv);
+  const diff = (deployedConfText: string, declaredConfText: string) =>
+    diffLiveSettings(service.kind, version, { deployedConfText, declaredConfText, settingsBeingChanged });
+
+  const settings = diff(oldValues, newValues);
+  const names = Object.keys(settings);
+  if (names.length === 0) return null;
+
+  const lines = parseCompiledConf(newConf, {});
+  const variableOfSetting = (name: string) => /^\$\{(\w+)\}$/.exec(lines.get(name) ?? '')?.[1];
+  const variables = names.flatMap(name => variableOfSetting(name) ?? []);
+  const literalNames = new Set(names.filter(name => variableOfSetting(name) === undefined));
+
+  // The change is live only if putting the old values back gives exactly the container's digest.
+  const isLive =
+    givesDigest(sources, node, service.digest, { [path]: newConf, [envPath]: newEnv }) &&
+    givesDigest(sources, node, container.digest, {
+      [path]: withOldLines(newConf, oldConf, literalNames),
+      [envPath]: withOldVariables(newEnv, oldEnv, variables),
+    });
+  if (!isLive) return null;
+
+  return {
+    from_digest: container.digest,
+    to_digest: service.digest,
+    conf_path: path,
+    ...(variables.length > 0 && { env_path: envPath }),
+    settings,
+    rollback_values: diff(newValues, oldValues),
+  };
 }
 
 const variablesIn = (env: string): Record<string, string> => Object.fromEntries(parseCompiledConf(env, {}));
@@ -107,13 +142,13 @@ export function sameOnAllFrontendsPredicate(
   declaredText: MachineFileReader,
 ): (setting: readonly [name: string, value: string]) => boolean {
   const frontends = hosts.filter(({ fe }) => fe !== null);
-  const values = frontends.map(host =>
+  const confs = frontends.map(host =>
     parseCompiledConf(
       declaredText(host.address, confPath(host, 'starrocks-fe')) ?? '',
       variablesIn(declaredText(host.address, 'starrocks-fe.env') ?? ''),
     ),
   );
-  return ([name, value]) => values.every(of => shownAs('fe', name, of.get(name), version) === value);
+  return ([name, value]) => confs.every(conf => shownAs('fe', name, conf.get(name), version) === value);
 }
 
 /**
@@ -134,14 +169,16 @@ export function diffLiveSettings(
     readonly settingsBeingChanged: readonly string[];
   },
 ): Readonly<Record<string, string>> {
-  const [was, is] = [parseCompiledConf(deployedConfText, {}), parseCompiledConf(declaredConfText, {})];
-  const differing = [...was.keys(), ...is.keys()].filter(name => was.get(name) !== is.get(name));
+  const deployed = parseCompiledConf(deployedConfText, {});
+  const declared = parseCompiledConf(declaredConfText, {});
+  const differing = [...deployed.keys(), ...declared.keys()].filter(name => deployed.get(name) !== declared.get(name));
   const names = [...new Set([...differing, ...settingsBeingChanged])];
+
   return Object.fromEntries(
     names.flatMap(name => {
-      const value = holdsSecret(name, was.get(name) ?? '')
+      const value = holdsSecret(name, deployed.get(name) ?? '')
         ? null
-        : valueForLiveSettingChange(node, name, is.get(name), release);
+        : valueForLiveSettingChange(node, name, declared.get(name), release);
       return value === null ? [] : [[name, value] as const];
     }),
   );
@@ -161,7 +198,7 @@ export const valueForLiveSettingChange = (
     ? null
     : shownAs(node, name, written, release);
 
-/** Matches values that mean the same in SQL and in a conf file: no quotes, variables, escapes or surrounding blanks. */
+/** Matches values that mean the same in SQL and in a conf file: no quotes, variables, escapes or surrounding spaces. */
 const PLAIN = /^[\w.,:;/@%+=~*()-]+( [\w.,:;/@%+=~*()-]+)*$/;
 const FORMS = { truth: /^(true|false)$/, whole: /^(0|-?[1-9]\d*)$/, number: /^-?(0|[1-9]\d*)(\.\d+)?$/, memory: PLAIN };
 
@@ -174,6 +211,7 @@ function shownAs(node: FeOrBe, name: string, written: string | undefined, releas
   const byDefault = settingDefault(node, name, release);
   const value = written ?? (byDefault == null ? null : toConfSyntax(byDefault));
   if (value === null) return null;
+
   const kind = confValueKind(`${node}_conf`, name);
   const shown = kind === 'truth' ? String(parseConfBoolean(value)) : value;
   return PLAIN.test(shown) && (kind === undefined || FORMS[kind].test(shown)) ? shown : null;
@@ -183,10 +221,13 @@ function shownAs(node: FeOrBe, name: string, written: string | undefined, releas
  * Returns the conf file `text` with the named settings put back to their lines in `old`. In both files, these settings
  * must be lines from cluster.yaml.
  */
-function withOld(text: string, old: string, names: ReadonlySet<string>): string {
-  const isOne = (line: string): boolean => names.has(/^\s*([\w.]+)\s*=/.exec(line)?.[1] ?? '');
+function withOldLines(text: string, old: string, names: ReadonlySet<string>): string {
+  const isNamed = (line: string): boolean => names.has(/^\s*([\w.]+)\s*=/.exec(line)?.[1] ?? '');
   const [above = '', below = ''] = text.split(`\n${USER_CONF_SECTION_HEADING}\n`);
-  const lines = [...below.split('\n').filter(line => line !== '' && !isOne(line)), ...old.split('\n').filter(isOne)];
+  const lines = [
+    ...below.split('\n').filter(line => line !== '' && !isNamed(line)),
+    ...old.split('\n').filter(isNamed),
+  ];
   return lines.length === 0 ? above : [above, USER_CONF_SECTION_HEADING, ...lines, ''].join('\n');
 }
 
@@ -224,29 +265,31 @@ export function findMemoryChanges(
   { declaredText, deployedText, runningMemoryLimitBytes, recordedDigests }: LiveChangeSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, MemoryChange>> {
-  const shared = new RenderCache();
-  const found: Record<string, MemoryChange> = {};
-  for (const { host, service, key } of servicePlacementsOf(hosts).nodes) {
-    const { address } = host;
-    const { name, digest } = service;
-    const from = findNodeContainer(world.hosts, key)?.digest;
-    if (from === undefined || from === digest) continue;
-    const env = declaredText(address, '.env') ?? '';
-    const [before, after] = [runningMemoryLimitBytes(address, service), memoryLimitInEnv(env, service)];
-    const keepsShare = shareIn(deployedText(address, `${name}.env`)) === shareIn(declaredText(address, `${name}.env`));
-    if (before === after && keepsShare) continue;
-    const isOf = (one: string, limit: number): boolean => {
-      const texts = new Map(host.files.map(({ path }) => [path, declaredText(address, path) ?? '']));
-      texts.set('.env', env.replace(lineOf(service), `${variableOf(service)}=${limit}`));
-      return isContainerDigestCurrent(
-        one,
-        digestInputsFromHostFolder(host, name, texts, shared),
-        version,
-        recordedDigests.get(`${address} ${name}`) ?? [],
-      );
+  const sources: DigestSources = { declaredText, deployedText, recordedDigests, version, cache: new RenderCache() };
+  const changesByKey: Record<string, MemoryChange> = {};
+
+  for (const node of servicePlacementsOf(hosts).nodes) {
+    const { host, service, key } = node;
+    const runningDigest = findNodeContainer(world.hosts, key)?.digest;
+    if (runningDigest === undefined || runningDigest === service.digest) continue;
+
+    const env = declaredText(host.address, '.env') ?? '';
+    const oldLimit = runningMemoryLimitBytes(host.address, service);
+    const newLimit = memoryLimitInEnv(env, service);
+    const envPath = `${service.name}.env`;
+    const keepsShare = shareIn(deployedText(host.address, envPath)) === shareIn(declaredText(host.address, envPath));
+    if (oldLimit === newLimit && keepsShare) continue;
+
+    const limitGivesDigest = (limit: number, digest: string): boolean =>
+      givesDigest(sources, node, digest, { '.env': env.replace(lineOf(service), `${variableOf(service)}=${limit}`) });
+    const isOnlyDifference =
+      keepsShare && limitGivesDigest(oldLimit, runningDigest) && limitGivesDigest(newLimit, service.digest);
+    changesByKey[key] = {
+      old_limit_bytes: oldLimit,
+      new_limit_bytes: newLimit,
+      ...(isOnlyDifference && { from_digest: runningDigest }),
     };
-    const isAll = keepsShare && isOf(from, before) && isOf(digest, after);
-    found[key] = { old_limit_bytes: before, new_limit_bytes: after, ...(isAll && { from_digest: from }) };
   }
-  return found;
+
+  return changesByKey;
 }

@@ -10,11 +10,12 @@ export const REPLACE_ADOPTED_CONTAINER = way`${RUN_DEPLOY}: that replaces the co
 export function findOverwrittenFiles(node: ClusterNode): { readonly paths: string; readonly advice: Advice } | null {
   const files = node.container?.overwritten_files;
   if (files === undefined) return null;
+
+  const needsNewContainer = isDown(node) || files.some(({ is_shared }) => is_shared);
   return {
     paths: joinWithAnd(files.map(({ path }) => path)),
-    advice:
-      isDown(node) || files.some(({ is_shared }) => is_shared)
-        ? REPLACE_ADOPTED_CONTAINER
-        : way`${RUN_DEPLOY} before anything restarts it: that restores its files without a restart.`,
+    advice: needsNewContainer
+      ? REPLACE_ADOPTED_CONTAINER
+      : way`${RUN_DEPLOY} before anything restarts it: that restores its files without a restart.`,
   };
 }

@@ -40,21 +40,23 @@ export const handEditsOfNode = (world: World, key: string): readonly SettingDrif
 export function withSettingDriftCleared(world: World, key: string, names: readonly string[]): World {
   const drift = settingDriftOfNode(world, key);
   if (drift.length === 0) return world;
+
   const left = knownValue(drift.filter(({ name }) => !names.includes(name)));
   return { ...world, setting_drift_by_node: { ...world.setting_drift_by_node, [key]: left } };
 }
 
 /** Forgets the setting drift of nodes that have stopped, because a node starts with the values of its conf file. */
 export function forgetDriftOfStoppedNodes(world: World, hasEnded: (key: string) => boolean): World {
-  const all = Object.entries(world.setting_drift_by_node ?? {});
-  const left = all.filter(([key]) => !hasEnded(key));
-  return left.length === all.length ? world : { ...world, setting_drift_by_node: Object.fromEntries(left) };
+  const entries = Object.entries(world.setting_drift_by_node ?? {});
+  const left = entries.filter(([key]) => !hasEnded(key));
+  return left.length === entries.length ? world : { ...world, setting_drift_by_node: Object.fromEntries(left) };
 }
 
 /** Whether the node's container has stopped or restarted between two observations of its machine. */
 export function hasProcessEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
-  const [was, is] = [findNodeContainer(before, key), findNodeContainer(after, key)];
-  return is?.state !== 'running' || is.started_at !== was?.started_at;
+  const earlier = findNodeContainer(before, key);
+  const later = findNodeContainer(after, key);
+  return later?.state !== 'running' || later.started_at !== earlier?.started_at;
 }
 
 /** Whether somebody has certainly changed a setting that cluster.yaml does not mention. */
@@ -71,14 +73,18 @@ export interface DriftGroup extends SettingDrift {
 }
 
 /** Groups the nodes by drifted setting and value. Includes only the drift for which `counts` returns true. */
-export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: ClusterNode) => boolean): DriftGroup[] {
-  const all = [...v.frontends, ...v.backends].flatMap(node =>
-    settingDriftOfNode(v.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
+export function groupDrift(
+  view: ClusterView,
+  counts: (drift: SettingDrift, node: ClusterNode) => boolean,
+): DriftGroup[] {
+  const drifts = [...view.frontends, ...view.backends].flatMap(node =>
+    settingDriftOfNode(view.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
   );
-  const groups = groupBy(all, ({ node, drift }) => JSON.stringify([node.service.kind, drift]));
+  const groups = groupBy(drifts, ({ node, drift }) => JSON.stringify([node.service.kind, drift]));
+
   return [...groups.values()].map(group => {
     const [{ node, drift }] = group;
-    const nodes = group.map(one => one.node);
+    const nodes = group.map(member => member.node);
     return { ...drift, nodes, nodesText: describeNodes(nodes), howToKeepValue: howToKeep(drift, node.service.kind) };
   });
 }
@@ -115,9 +121,10 @@ export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader)
 /** Returns the names of the settings in the compiled conf files of all BEs, and of the edited ones. */
 export const declaredBeSettingNames = (desired: ClusterJson, world: World, texts: ConfTexts): string[] => {
   const { backends } = readOnlyView(desired, world);
-  const declared = new Set(backends.map(node => confOf(node, texts.declaredText)));
-  const edited = backends.flatMap(node => editedSettingNames(node, texts));
-  return [...new Set([...[...declared].flatMap(text => [...parseCompiledConf(text, {}).keys()]), ...edited])];
+  const confTexts = new Set(backends.map(node => confOf(node, texts.declaredText)));
+  const declaredNames = [...confTexts].flatMap(text => [...parseCompiledConf(text, {}).keys()]);
+  const editedNames = backends.flatMap(node => editedSettingNames(node, texts));
+  return [...new Set([...declaredNames, ...editedNames])];
 };
 
 /** Compares the values of the running nodes with their declared conf files. */
@@ -127,30 +134,33 @@ export function findSettingDrift(
   texts: ConfTexts,
   running: RunningSettings,
 ): NonNullable<World['setting_drift_by_node']> {
-  const v = readOnlyView(desired, world);
-  const isForAll = sameOnAllFrontendsPredicate(desired, texts.declaredText);
+  const { frontends, backends } = readOnlyView(desired, world);
+  const isSameOnAllFrontends = sameOnAllFrontendsPredicate(desired, texts.declaredText);
   // While the release changes, a deploy overrides these settings on purpose.
-  const isHeld = v.frontends.some(({ machine }) => machine !== null && hasUpgradeOverrides(machine.fe.state));
-  const held: readonly string[] = isHeld ? [...UPGRADE_SETTING_NAMES, IMAGE_WRITER_SETTING] : [];
-  const found = [...v.frontends, ...v.backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
-    const shown = running[node.key];
+  const isReleaseChanging = frontends.some(({ machine }) => machine !== null && hasUpgradeOverrides(machine.fe.state));
+  const overriddenNames: readonly string[] = isReleaseChanging ? [...UPGRADE_SETTING_NAMES, IMAGE_WRITER_SETTING] : [];
+
+  const entries = [...frontends, ...backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
     if (node.container === null) return [];
+
+    const shown = running[node.key];
     const settings = shown?.known === true ? shown.value : [];
     const edits = handEditsInForce({ desired, texts }, node, settings);
     if (edits.length === 0 && shown?.known !== true) return shown === undefined ? [] : [[node.key, shown]];
-    const compare = comparer(desired, node, texts);
-    const skipped = [...held, ...edits.map(({ name }) => name)];
-    const drift = settings
-      .flatMap(setting => (setting.isImmutable || skipped.includes(setting.name) ? [] : compare(setting)))
-      .concat(edits)
-      .map(({ value_to_send, ...one }) =>
-        value_to_send === undefined || (node.service.kind === 'fe' && !isForAll([one.name, value_to_send]))
-          ? one
-          : { ...one, value_to_send },
-      );
-    return drift.length === 0 ? [] : [[node.key, knownValue(drift)]];
+
+    const driftOf = driftFinder(desired, node, texts);
+    const skippedNames = [...overriddenNames, ...edits.map(({ name }) => name)];
+    const comparedSettings = settings.filter(({ isImmutable, name }) => !isImmutable && !skippedNames.includes(name));
+    const drifts = [...comparedSettings.flatMap(driftOf), ...edits].map(({ value_to_send, ...drift }) => {
+      if (value_to_send === undefined) return drift;
+
+      const maySend = node.service.kind !== 'fe' || isSameOnAllFrontends([drift.name, value_to_send]);
+      return maySend ? { ...drift, value_to_send } : drift;
+    });
+    return drifts.length === 0 ? [] : [[node.key, knownValue(drifts)]];
   });
-  return Object.fromEntries(found);
+
+  return Object.fromEntries(entries);
 }
 
 /**
@@ -162,7 +172,8 @@ function changedSinceStart({ machine }: ClusterNode, conf: ReadonlyMap<string, s
   return isLogged ? (machine?.fe.state.changed_settings ?? null) : null;
 }
 
-function comparer(
+/** Returns a function that compares one running setting of this node with its conf file. Its result is [] if they agree. */
+function driftFinder(
   desired: ClusterJson,
   node: ClusterNode,
   texts: ConfTexts,
@@ -170,35 +181,36 @@ function comparer(
   const { kind } = node.service;
   const release = observedReleases(node).reported ?? desired.version;
   const withReplicas = (count = desired.default_replication_num) => ({ DEFAULT_REPLICATION_NUM: String(count) });
+
   const text = confOf(node, texts.declaredText);
-  const wanted = parseCompiledConf(text, withReplicas());
+  const declaredConf = parseCompiledConf(text, withReplicas());
   const deployedReplicas = defaultReplicasOn(node.host.address, texts.deployedText);
-  const there = parseCompiledConf(confOf(node, texts.deployedText), withReplicas(deployedReplicas));
-  const ofClusterYaml = parseCompiledConf(text.split(USER_CONF_SECTION_HEADING)[1] ?? '', {});
-  const changed = kind === 'fe' ? changedSinceStart(node, there) : null;
+  const deployedConf = parseCompiledConf(confOf(node, texts.deployedText), withReplicas(deployedReplicas));
+  const userConf = parseCompiledConf(text.split(USER_CONF_SECTION_HEADING)[1] ?? '', {});
+  const changed = kind === 'fe' ? changedSinceStart(node, deployedConf) : null;
+
   return ({ name, aliases, value, defaultValue: shownDefault }) => {
+    const names = [name, ...aliases];
     const lineIn = (conf: ReadonlyMap<string, string>) =>
-      [name, ...aliases].map(one => conf.get(one)).find(line => line !== undefined && line !== '');
-    const [line, old] = [lineIn(wanted), lineIn(there)];
+      names.map(key => conf.get(key)).find(line => line !== undefined && line !== '');
+    const line = lineIn(declaredConf);
+
     // The next deploy changes this line, and its plan says so.
-    if (!isContainerUpToDate(node) && line !== old) return [];
+    if (!isContainerUpToDate(node) && line !== lineIn(deployedConf)) return [];
     // Without a line and without a change, the value is the FE's default, whatever our table says.
-    if (line === undefined && changed !== null && ![name, ...aliases].some(one => changed.includes(one))) return [];
+    if (line === undefined && changed !== null && !names.some(key => changed.includes(key))) return [];
+
     const byDefault = shownDefault ?? settingDefault(kind, name, release);
     const expected = line ?? (SETTINGS_NODES_CHANGE_THEMSELVES[kind].has(name) ? null : byDefault);
-    // Skip values that cannot be compared: the node expands `${…}` itself, and some releases mask secrets with
-    // asterisks.
-    if (
-      expected === null ||
-      expected.includes('${') ||
-      /^\*+$/.test(value) ||
-      confValueEqualsReportedValue(value, expected)
-    )
-      return [];
+    // The node expands `${…}` itself, and some releases mask secrets with asterisks.
+    const isComparable = expected !== null && !expected.includes('${') && !/^\*+$/.test(value);
+    if (!isComparable || confValueEqualsReportedValue(value, expected)) return [];
+
     // A line that the compiler adds, not the user, is no drift while the node has the default: an adopted or older
     // container reads that line at its next restart.
-    if (lineIn(ofClusterYaml) === undefined && byDefault !== null && confValueEqualsReportedValue(value, byDefault))
+    if (lineIn(userConf) === undefined && byDefault !== null && confValueEqualsReportedValue(value, byDefault))
       return [];
+
     const live = line === undefined ? null : valueForLiveSettingChange(kind, name, line, release);
     return [
       {
