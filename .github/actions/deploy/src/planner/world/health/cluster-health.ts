@@ -1,3 +1,4 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type JudgedCheck, judgeHealth, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
@@ -16,55 +17,59 @@ export interface HealthFinding extends JudgedCheck {
   readonly node: string | null;
 }
 
-const at = (node: string | null, found: readonly JudgedCheck[]): HealthFinding[] =>
-  found.map(one => ({ ...one, node }));
+const findingsFor = (node: string | null, checks: readonly JudgedCheck[]): HealthFinding[] =>
+  checks.map(judged => ({ ...judged, node }));
 
 /** Runs every health check on the declared nodes and machines. Leaves out the warnings that cluster.yaml accepts. */
-export function healthFindingsOf(v: ClusterView): HealthFinding[] {
-  const { bucket, tablet_health, stopped_loads, stopped_views } = v.world;
-  const accepted = v.desired.accept_warnings ?? [];
-  return [
-    ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node), v.desired))),
-    ...v.backends.flatMap(node => at(node.key, judgeHealth('be', nodeFactsOf(v, node), v.desired))),
-    ...v.desired.hosts.flatMap(host =>
-      at(
-        host.address,
-        judgeHealth(
-          'machine',
-          {
-            ...machineFactsOf(v, host),
-            olderCopyMessages: olderCopiesOn(v, host),
-            mounts: mountsOn(v, host),
-          },
-          v.desired,
-        ),
-      ),
-    ),
-    ...at(null, tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(v, tablet_health), v.desired)),
-    ...at(null, bucket === undefined ? [] : judgeHealth('bucket', bucket, v.desired)),
-    ...at(null, stopped_loads === undefined ? [] : judgeLoads(stopped_loads, accepted)),
-    ...at(null, stopped_views === undefined ? [] : judgeViews(stopped_views, accepted)),
-  ].filter(({ check, level, wasNotAsked }) => !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)));
+export function healthFindingsOf(view: ClusterView): HealthFinding[] {
+  const { desired } = view;
+  const { bucket, tablet_health, stopped_loads, stopped_views } = view.world;
+  const accepted = desired.accept_warnings ?? [];
+
+  const findings = [
+    ...view.frontends.flatMap(node => findingsFor(node.key, judgeHealth('fe', frontendFactsOf(view, node), desired))),
+    ...view.backends.flatMap(node => findingsFor(node.key, judgeHealth('be', nodeFactsOf(view, node), desired))),
+    ...desired.hosts.flatMap(host => findingsFor(host.address, judgeMachine(view, host))),
+    ...findingsFor(null, [
+      ...(tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(view, tablet_health), desired)),
+      ...(bucket === undefined ? [] : judgeHealth('bucket', bucket, desired)),
+      ...(stopped_loads === undefined ? [] : judgeLoads(stopped_loads, accepted)),
+      ...(stopped_views === undefined ? [] : judgeViews(stopped_views, accepted)),
+    ]),
+  ];
+
+  return findings.filter(
+    ({ check, level, wasNotAsked }) => !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)),
+  );
+}
+
+function judgeMachine(view: ClusterView, host: CompiledHost): readonly JudgedCheck[] {
+  const facts = {
+    ...machineFactsOf(view, host),
+    olderCopyMessages: olderCopiesOn(view, host),
+    mounts: mountsOn(view, host),
+  };
+  return judgeHealth('machine', facts, view.desired);
 }
 
 /**
  * A check whose facts are unread counts as failed here, because these findings decide about stops. Facts that nobody
  * could ask for are left to the gates, which have their own rules for an unreachable machine and for a missing leader.
  */
-const failuresOfFrontend = (v: ClusterView, node: FeNode): HealthFinding[] =>
+const failuresOfFrontend = (view: ClusterView, node: FeNode): HealthFinding[] =>
   [
-    ...at(node.key, judgeHealth('fe', frontendFactsOf(v, node))),
-    ...at(node.host.address, judgeHealth('machine', machineFactsOf(v, node.host))),
+    ...findingsFor(node.key, judgeHealth('fe', frontendFactsOf(view, node))),
+    ...findingsFor(node.host.address, judgeHealth('machine', machineFactsOf(view, node.host))),
   ].filter(({ level, wasNotAsked }) => level !== 'warn' && !wasNotAsked);
 
 /** The planner asks again for each gate, and the proof for thousands of views. */
 const failuresByFrontend = memoize((_: ClusterView) => new Map<FeNode, HealthFinding[]>());
 
 /** Returns why this FE does not count for the majority although it answers; null if its health is no reason. */
-export function whyNodeDoesNotCount(v: ClusterView, node: FeNode): HealthFinding | null {
-  const known = failuresByFrontend(v);
-  const failures = known.get(node) ?? failuresOfFrontend(v, node);
-  known.set(node, failures);
+export function whyNodeDoesNotCount(view: ClusterView, node: FeNode): HealthFinding | null {
+  const cache = failuresByFrontend(view);
+  const failures = cache.get(node) ?? failuresOfFrontend(view, node);
+  cache.set(node, failures);
   return failures.find(({ check }) => check.frontendLoses !== undefined) ?? null;
 }
 
@@ -72,5 +77,5 @@ export function whyNodeDoesNotCount(v: ClusterView, node: FeNode): HealthFinding
  * Returns why this FE could not start again; null if its health is no reason. A new container would have the folders
  * of cluster.yaml, so their disks count, and not those that the FE uses now.
  */
-export const whyNodeCouldNotStart = (v: ClusterView, node: FeNode): HealthFinding | null =>
-  failuresOfFrontend(v, { ...node, container: null }).find(({ check }) => check.frontendLoses === 'start') ?? null;
+export const whyNodeCouldNotStart = (view: ClusterView, node: FeNode): HealthFinding | null =>
+  failuresOfFrontend(view, { ...node, container: null }).find(({ check }) => check.frontendLoses === 'start') ?? null;

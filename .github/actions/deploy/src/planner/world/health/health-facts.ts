@@ -31,6 +31,7 @@ type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;
  */
 export function dataDisksOf({ service, machine, container }: NodeOnMachine): NodeFacts['disks'] {
   if (machine === null) return NOT_READ;
+
   const diskAt = (path: string | undefined) =>
     machine.disks.find(disk => disk.path === path) ?? machine.disks_of_old_folders?.find(disk => disk.path === path);
   const disks = service.folders.flatMap(folder =>
@@ -38,6 +39,7 @@ export function dataDisksOf({ service, machine, container }: NodeOnMachine): Nod
       ? (diskAt(container?.mount_sources_by_target[folder.container]) ?? diskAt(folder.host) ?? [])
       : [],
   );
+
   const unread = disks.find(({ total_bytes }) => total_bytes === 0);
   return unread === undefined ? knownValue(disks) : unknownWithReason(`df shows no size for ${unread.path}`);
 }
@@ -46,8 +48,10 @@ function crashesOf({ service, machine, container }: NodeOnMachine): NodeFacts['c
   const exit = machine?.recent_exits?.[service.name];
   // A node that does not run is reported as down.
   if (exit === undefined || container?.state !== 'running') return machine === null ? NOT_READ : knownValue(null);
+
+  const backendNoun = isComputeService(service) ? 'compute node' : 'BE';
   return knownValue({
-    node: service.kind === 'fe' ? 'FE' : isComputeService(service) ? 'compute node' : 'BE',
+    node: service.kind === 'fe' ? 'FE' : backendNoun,
     restarts: container.restarts,
     lastAt: container.started_at.slice(0, 16).replace('T', ' '),
     kernelLine: exit.kernel_line,
@@ -56,11 +60,12 @@ function crashesOf({ service, machine, container }: NodeOnMachine): NodeFacts['c
 
 export function nodeFactsOf({ world, rows }: ClusterView, node: ClusterNode): NodeFacts {
   const vitals = world.vitals_by_node?.[node.key];
-  const ofLeader = rows?.leader == null ? undefined : world.vitals_by_node?.[nodeKey(rows.leader, 'starrocks-fe')];
+  const leaderVitals = rows?.leader == null ? undefined : world.vitals_by_node?.[nodeKey(rows.leader, 'starrocks-fe')];
   const isCompute = isComputeService(node.service);
+
   return {
     address: node.host.address,
-    runningSettingValue: healthSettingReader(vitals?.settings, ofLeader?.settings),
+    runningSettingValue: healthSettingReader(vitals?.settings, leaderVitals?.settings),
     disks: isCompute ? knownValue([]) : dataDisksOf(node),
     cacheDisks: isCompute ? dataDisksOf(node) : DOES_NOT_APPLY,
     crashes: crashesOf(node),
@@ -79,6 +84,7 @@ export function journalOf(row: FrontendRow | null, leader: FrontendRow | undefin
 function sinceImageOf({ row, machine }: FeNode, leader: FrontendRow | undefined): FrontendFacts['sinceImage'] {
   if (leader === undefined || machine === null) return NOT_READ;
   if (row !== leader) return DOES_NOT_APPLY;
+
   const { image_journal_id, image_file } = machine.fe;
   if (image_journal_id === null) return knownValue({ entries: leader.replayed_journal_id, seconds: DOES_NOT_APPLY });
   return knownValue({
@@ -100,24 +106,26 @@ const leadersByMetrics = ({ frontends, world }: ClusterView): string[] =>
     return metrics?.known === true && callsItselfLeader(metrics.value) ? host.address : [];
   });
 
-export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
-  const vitals = v.world.vitals_by_node?.[node.key];
-  const leader = leaderRow(v.rows?.frontends ?? []);
+export function frontendFactsOf(view: ClusterView, node: FeNode): FrontendFacts {
+  const vitals = view.world.vitals_by_node?.[node.key];
+  const leader = leaderRow(view.rows?.frontends ?? []);
+
   return {
-    ...nodeFactsOf(v, node),
+    ...nodeFactsOf(view, node),
     journal: journalOf(node.row, leader),
     sinceImage: sinceImageOf(node, leader),
     certificateDaysLeft: vitals?.certificate_days_left ?? NOT_READ,
     userConnections: vitals?.user_connections ?? NOT_READ,
-    loginRefusal: loginRefusalOf(v, node),
+    loginRefusal: loginRefusalOf(view, node),
     settingTexts: vitals?.settings === undefined ? NOT_READ : knownValue(vitals.settings),
-    leaderAddresses: vitals?.metrics?.known === true ? knownValue(leadersByMetrics(v)) : NOT_READ,
+    leaderAddresses: vitals?.metrics?.known === true ? knownValue(leadersByMetrics(view)) : NOT_READ,
   };
 }
 
 function backendsDown(rows: readonly BackendRow[], nodes: ClusterView['backends']): ClusterFacts['backendsDown'] {
   const down = rows.filter(({ alive, tablet_num }) => !alive && tablet_num > 0);
   if (down.length === 0) return 'none';
+
   const isInMaintenance = (row: BackendRow): boolean => nodes.some(node => node.row === row && node.host.maintenance);
   return down.every(isInMaintenance) ? 'only-in-maintenance' : 'others';
 }
@@ -130,8 +138,8 @@ export const clusterFactsOf = (
   inconsistentTablets: mapKnown(totals, ({ inconsistent }) => inconsistent),
   backendsDown: backendsDown(rows?.backends ?? [], backends),
   defaultReplicas: desired.default_replication_num,
-  tablesBelowDefault: mapKnown(world.table_replication, all =>
-    tablesBelowDefaultReplicas(desired, all).map(qualifiedTableName),
+  tablesBelowDefault: mapKnown(world.table_replication, tables =>
+    tablesBelowDefaultReplicas(desired, tables).map(qualifiedTableName),
   ),
 });
 
@@ -144,20 +152,18 @@ export const machineFactsOf = (fleet: Fleet, { address, fe }: CompiledHost): Mac
 });
 
 /** Leaves out nodes that are down: they are reported as down, and their diagnosis names the older copy. */
-export const olderCopiesOn = (v: ClusterView, host: CompiledHost): MachineFacts['olderCopyMessages'] =>
-  v.machines.has(host.address)
-    ? knownValue(
-        [...v.frontends, ...v.backends].flatMap(node =>
-          node.host === host && isAnswering(node) ? (findOlderCopy(node)?.message ?? []) : [],
-        ),
-      )
-    : NOT_READ;
+export function olderCopiesOn(view: ClusterView, host: CompiledHost): MachineFacts['olderCopyMessages'] {
+  if (!view.machines.has(host.address)) return NOT_READ;
+
+  const nodes = [...view.frontends, ...view.backends].filter(node => node.host === host && isAnswering(node));
+  return knownValue(nodes.flatMap(node => findOlderCopy(node)?.message ?? []));
+}
 
 /** Leaves out nodes that are down, as `olderCopiesOn` does. */
-export function mountsOn(v: ClusterView, host: CompiledHost): MachineFacts['mounts'] {
-  if (!v.machines.has(host.address)) return NOT_READ;
+export function mountsOn(view: ClusterView, host: CompiledHost): MachineFacts['mounts'] {
+  if (!view.machines.has(host.address)) return NOT_READ;
 
-  const nodes = [...v.frontends, ...v.backends].filter(node => node.host === host && isAnswering(node));
+  const nodes = [...view.frontends, ...view.backends].filter(node => node.host === host && isAnswering(node));
   const missing = nodes.flatMap(missingMountsOf);
   const [hungMount = null] = nodes.flatMap(node => describeHungMount(node) ?? []);
   if (hungMount !== null && missing.length === 0) return unknownWithReason(hungMount);

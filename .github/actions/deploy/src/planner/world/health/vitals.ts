@@ -18,6 +18,7 @@ import { isAtConnectionLimit, type NodeVitals, type World } from '../world.ts';
  */
 export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { declaredText }: ConfTexts): string[] {
   if (observedReleases(node).reported !== desired.version) return [];
+
   const lines = confOf(node, declaredText).split(USER_CONF_SECTION_HEADING)[1] ?? '';
   return [...parseCompiledConf(lines, {}).keys()].filter(key => /^[a-z]/.test(key));
 }
@@ -29,10 +30,13 @@ export const servesTls = (node: ClusterNode, { deployedText }: ConfTexts): boole
  * Whether to ask this FE for its connections. It collects those of all FEs, and waits 10 s for one that is cut off. So
  * while an FE is away, only an FE with enough connections to reach a user's default limit is asked.
  */
-export function shouldListConnections(v: ClusterView, { key }: ClusterNode, metrics: NodeFacts['metrics']): boolean {
-  if (v.rows === null || isAtConnectionLimit(v.world, key)) return false;
-  if (v.rows.frontends.every(row => row.alive) && v.frontends.every(one => one.row === null || isAnswering(one)))
-    return true;
+export function shouldListConnections(view: ClusterView, { key }: ClusterNode, metrics: NodeFacts['metrics']): boolean {
+  if (view.rows === null || isAtConnectionLimit(view.world, key)) return false;
+
+  const areAllUp =
+    view.rows.frontends.every(row => row.alive) && view.frontends.every(node => node.row === null || isAnswering(node));
+  if (areAllUp) return true;
+
   const total = sampleValue(metrics, 'starrocks_fe_connection_total');
   return total !== DOES_NOT_APPLY && total.known && total.value >= MANY_CONNECTIONS_OF_A_USER;
 }
@@ -42,22 +46,24 @@ export function shouldListConnections(v: ClusterView, { key }: ClusterNode, metr
  * FE lists all its settings, so that also shows the keys that it does not know.
  */
 export function vitalsFromSettings(
-  v: ClusterView,
+  view: ClusterView,
   files: ConfTexts,
   running: RunningSettings,
 ): NonNullable<World['vitals_by_node']> {
-  const ofNode = (node: ClusterNode): NodeVitals => {
+  const vitalsOf = (node: ClusterNode): NodeVitals => {
     const answer = running[node.key];
     const listed = answer?.known === true ? answer.value : undefined;
     const conf = parseCompiledConf(confOf(node, files.deployedText), {});
     const settings = healthSettingNames(node.service.kind).flatMap(name => {
-      const value = listed?.find(one => one.name === name)?.value ?? conf.get(name);
+      const value = listed?.find(setting => setting.name === name)?.value ?? conf.get(name);
       return value === undefined ? [] : [[name, value] as const];
     });
     if (listed === undefined || node.service.kind === 'be') return { settings: Object.fromEntries(settings) };
+
     const isListed = (key: string) => listed.some(({ name, aliases }) => name === key || aliases.includes(key));
-    const unknown = declaredConfKeys(v, node, files).filter(key => !isListed(key));
-    return { settings: Object.fromEntries(settings), unknown_conf_keys: knownValue(unknown) };
+    const unknownKeys = declaredConfKeys(view, node, files).filter(key => !isListed(key));
+    return { settings: Object.fromEntries(settings), unknown_conf_keys: knownValue(unknownKeys) };
   };
-  return Object.fromEntries([...v.frontends, ...v.backends].map(node => [node.key, ofNode(node)]));
+
+  return Object.fromEntries([...view.frontends, ...view.backends].map(node => [node.key, vitalsOf(node)]));
 }

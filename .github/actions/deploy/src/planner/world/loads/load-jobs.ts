@@ -65,8 +65,8 @@ export const resumesLoads = (intent: PlannerIntent): boolean =>
 
 export const isLoading = ({ state }: LoadJob): boolean => state === 'running' || state === 'starting';
 
-export const isSameLoad = (one: LoadIdentity, other: LoadIdentity): boolean =>
-  one.kind === other.kind && one.id === other.id;
+export const isSameLoad = (first: LoadIdentity, second: LoadIdentity): boolean =>
+  first.kind === second.kind && first.id === second.id;
 
 export const isLoadKindListed = ({ loads }: LoadWorld, kind: LoadKind): boolean =>
   loads?.jobs_by_kind[kind]?.known === true;
@@ -103,9 +103,9 @@ export function withLoadState<W extends LoadWorld>(
   state: 'running' | 'by-hand',
 ): W {
   const change = (job: LoadJob): LoadJob =>
-    jobs.some(one => isSameLoad(one, job))
+    jobs.some(changed => isSameLoad(changed, job))
       ? { ...job, state, reason: '', ...(job.source && { source: { ...job.source, was_idle: true } }) }
       : job;
   const listing = world.loads?.jobs_by_kind['routine load'] ?? knownValue([]);
-  return withLoadListings(world, { 'routine load': mapKnown(listing, all => all.map(change)) });
+  return withLoadListings(world, { 'routine load': mapKnown(listing, listedJobs => listedJobs.map(change)) });
 }

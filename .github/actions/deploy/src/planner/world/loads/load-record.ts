@@ -48,13 +48,14 @@ export interface StoredLoadRecord extends LoadRecord {
 
 /** Returns one line of ASCII, so that no name can pass for another line of an observation. */
 export const loadRecordText = (record: StoredLoadRecord): string =>
-  JSON.stringify(record).replace(/[^ -~]/g, one => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  JSON.stringify(record).replace(/[^ -~]/g, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 const parseCopy = memoize(({ load_record = '' }: FeState): StoredLoadRecord[] => {
-  const found = parseJson(load_record) as StoredLoadRecord | null | undefined;
-  if (found?.format !== 1 && found?.format !== 2) return [];
-  const hasJobs = Array.isArray(found.jobs) && found.jobs.every(job => LOAD_KINDS.includes(job?.kind));
-  return hasJobs && Array.isArray(found.raised_tables) && Number.isInteger(found.revision) ? [found] : [];
+  const record = parseJson(load_record) as StoredLoadRecord | null | undefined;
+  if (record?.format !== 1 && record?.format !== 2) return [];
+
+  const hasJobs = Array.isArray(record.jobs) && record.jobs.every(job => LOAD_KINDS.includes(job?.kind));
+  return hasJobs && Array.isArray(record.raised_tables) && Number.isInteger(record.revision) ? [record] : [];
 });
 
 /**
@@ -62,16 +63,15 @@ const parseCopy = memoize(({ load_record = '' }: FeState): StoredLoadRecord[] =>
  * that returns after a recovery may have the highest revision, and jobs that must not be resumed any more.
  */
 export function loadRecordOf({ hosts, cluster, loads }: Pick<World, 'hosts' | 'cluster' | 'loads'>): LoadRecord {
-  const [newest] = [...reachedMachines(hosts).values()]
-    .flatMap(({ fe }) =>
-      (fe.state.load_record === undefined ? [] : parseCopy(fe.state)).filter(
-        ({ cluster_id, fe_name = fe.node_name }) =>
-          cluster.known
-            ? cluster.value.frontends.some(row => row.cluster_id === cluster_id && row.name === (fe_name ?? row.name))
-            : fe.cluster_id === cluster_id,
-      ),
-    )
-    .toSorted((a, b) => b.format - a.format || b.revision - a.revision);
+  const copies = [...reachedMachines(hosts).values()].flatMap(({ fe }) => {
+    const belongsToMember = ({ cluster_id, fe_name = fe.node_name }: StoredLoadRecord): boolean =>
+      cluster.known
+        ? cluster.value.frontends.some(row => row.cluster_id === cluster_id && row.name === (fe_name ?? row.name))
+        : fe.cluster_id === cluster_id;
+    return fe.state.load_record === undefined ? [] : parseCopy(fe.state).filter(belongsToMember);
+  });
+
+  const [newest] = copies.toSorted((a, b) => b.format - a.format || b.revision - a.revision);
   const { revision = 0, jobs = [], raised_tables = [], format } = newest ?? {};
   return { revision, jobs: format === 1 ? jobs.map(job => fromFormat1(job, loads)) : jobs, raised_tables };
 }
@@ -92,6 +92,7 @@ function fromFormat1(
 export function whoHalted({ kind, state, source }: LoadJob, { pause }: RecordedLoad): 'run' | 'others' | 'unknown' {
   // If the job has loaded more since, somebody has resumed it, and this pause is another one.
   const isSamePause = pause?.progress !== undefined && pause.progress === source?.progress;
+
   switch (state) {
     case 'outage':
       return 'run';
@@ -99,7 +100,8 @@ export function whoHalted({ kind, state, source }: LoadJob, { pause }: RecordedL
       return isSamePause || pause?.cause === 'shutdown' ? 'run' : 'unknown';
     case 'by-hand':
       if (pause?.cause !== 'backup') return 'others';
-      return isSamePause ? 'run' : pause.progress === undefined ? 'unknown' : 'others';
+      if (isSamePause) return 'run';
+      return pause.progress === undefined ? 'unknown' : 'others';
     case 'failed':
       return kind === 'routine load' ? 'others' : 'unknown';
     default:
@@ -114,14 +116,21 @@ export const hasOutdatedOffsets = ({ source, state }: LoadJob, raisedTables: rea
 /** Predicts the end of a wait: StarRocks schedules the jobs, and an outage has paused the routine loads that nobody could list. */
 export function withLoadsAfterWait(world: World): World {
   if (world.loads === undefined || !canListLoads(world)) return world;
+
   const { jobs } = loadRecordOf(world);
-  const expected = ({ kind, id, name }: RecordedLoad): LoadJob => {
+  const expectedJob = ({ kind, id, name }: RecordedLoad): LoadJob => {
     const state = kind === 'routine load' ? 'outage' : 'running';
     return { kind, id, name, state, reason: '', resume_statement: '' };
   };
-  const listings = LOAD_KINDS.filter(kind => !isLoadKindListed(world, kind) && jobs.some(job => job.kind === kind)).map(
-    kind => [kind, knownValue(jobs.filter(job => job.kind === kind).map(expected))],
+
+  const unlistedKinds = LOAD_KINDS.filter(
+    kind => !isLoadKindListed(world, kind) && jobs.some(job => job.kind === kind),
   );
+  const listings = unlistedKinds.map(kind => [
+    kind,
+    knownValue(jobs.filter(job => job.kind === kind).map(expectedJob)),
+  ]);
+
   const listed = withLoadListings(world, Object.fromEntries(listings));
   const starting = listedLoads(world).filter(({ state }) => state === 'starting');
   return starting.length === 0 ? listed : withLoadState(listed, starting, 'running');

@@ -31,32 +31,41 @@ export type Comparison =
 export const hasReportedTablets = (row: BackendRow | null): boolean =>
   row?.alive === true && row.last_tablet_report !== undefined;
 
-export function comparisonOf(v: ClusterView, node: BeNode): Comparison {
+export function comparisonOf(view: ClusterView, node: BeNode): Comparison {
   const { machine, row, host } = node;
   if (machine === null) return { kind: hasReportedTablets(row) && !isComputeNode(node) ? 'none' : 'abandon' };
-  if (wasDroppedUncompared(v, node)) return { kind: 'abandon' };
-  const isLeaving = v.leavingBackends.includes(node);
-  const isMember = row !== null || v.rows === null || movedNodes(v).some(one => one.node === node);
+  if (wasDroppedUncompared(view, node)) return { kind: 'abandon' };
+
+  const isLeaving = view.leavingBackends.includes(node);
+  const isMember = row !== null || view.rows === null || movedNodes(view).some(moved => moved.node === node);
   if (isLeaving && !isMember) return { kind: 'none' };
-  const isBroken = isCalledLost(v, host.address) && node.state.keepsExiting;
+
+  const isBroken = isCalledLost(view, host.address) && node.state.keepsExiting;
   const hasNoDefinition = isLeaving && node.container === null;
-  if (isComputeNode(node)) return { kind: !isMember ? 'none' : isBroken || hasNoDefinition ? 'abandon' : 'compare' };
-  const withoutUsableData = comparisonByData(v, node);
+  if (isComputeNode(node)) {
+    if (!isMember) return { kind: 'none' };
+    return { kind: isBroken || hasNoDefinition ? 'abandon' : 'compare' };
+  }
+
+  const withoutUsableData = comparisonByData(view, node);
   if (withoutUsableData !== null) return withoutUsableData;
+
   // The FE would make a newly registered BE delete its tablets at once (ReportHandler.deleteFromBackend).
-  if (!isMember) return abandonIfCalledLost(v, node, 'it has data, but the metadata does not know it', null);
+  if (!isMember) return abandonIfCalledLost(view, node, 'it has data, but the metadata does not know it', null);
   if (hasNoDefinition && (row?.tablet_num ?? 0) > 0) {
     const putBack = worded({ edit: 'revert', host: host.address }, 'put it back into cluster.yaml');
-    return abandonIfCalledLost(v, node, 'it has no container', way`${putBack}, and ${RUN_AGAIN}.`);
+    return abandonIfCalledLost(view, node, 'it has no container', way`${putBack}, and ${RUN_AGAIN}.`);
   }
+
   return { kind: isBroken || hasNoDefinition ? 'abandon' : 'compare' };
 }
 
 /** Returns null if the state of the BE's data does not decide the comparison. */
-function comparisonByData(v: ClusterView, node: BeNode): Comparison | null {
+function comparisonByData(view: ClusterView, node: BeNode): Comparison | null {
   const { row, host } = node;
   const emptyStorage = () =>
-    abandonIfCalledLost(v, node, 'the metadata has tablets on it, but its storage is empty', mountAdvice(node));
+    abandonIfCalledLost(view, node, 'the metadata has tablets on it, but its storage is empty', mountAdvice(node));
+
   switch (node.state.data) {
     case 'unmounted':
       return { kind: 'refuse', why: describeUnmountedDisks(node), advice: adviceForUnmountedDisks(node) };
@@ -68,22 +77,22 @@ function comparisonByData(v: ClusterView, node: BeNode): Comparison | null {
       };
     case 'lost':
     case 'partly-lost':
-      return emptiedStorageFolders(node).length > 0 ? comparisonWithoutDisks(v, node) : emptyStorage();
+      return emptiedStorageFolders(node).length > 0 ? comparisonWithoutDisks(view, node) : emptyStorage();
     case 'empty':
       if (row === null) return { kind: 'none' };
       return row.tablet_num === 0 || host.disks_lost === true ? { kind: 'abandon' } : emptyStorage();
     case 'older':
       return abandonIfCalledLost(
-        v,
+        view,
         node,
         'it has an older copy of its data',
         findOlderCopy(node)?.adviceToKeepData ?? null,
       );
     case 'foreign':
       // Only the recovered FE shows which cluster is ours.
-      return v.rows === null
+      return view.rows === null
         ? null
-        : abandonIfCalledLost(v, node, 'it has the data of another cluster', mountAdvice(node));
+        : abandonIfCalledLost(view, node, 'it has the data of another cluster', mountAdvice(node));
     case 'current':
     case 'joining':
     case 'half-joined':
@@ -92,30 +101,32 @@ function comparisonByData(v: ClusterView, node: BeNode): Comparison | null {
   }
 }
 
-function abandonIfCalledLost(v: ClusterView, { host }: BeNode, why: string, keepData: Advice | null): Comparison {
-  if (isCalledLost(v, host.address)) return { kind: 'abandon' };
-  const giveUp = way`To give its data up, run ${recoverCommand([...(v.request.recovery?.lost ?? []), host.address])}.`;
+function abandonIfCalledLost(view: ClusterView, { host }: BeNode, why: string, keepData: Advice | null): Comparison {
+  if (isCalledLost(view, host.address)) return { kind: 'abandon' };
+
+  const giveUp = way`To give its data up, run ${recoverCommand([...(view.request.recovery?.lost ?? []), host.address])}.`;
   return { kind: 'refuse', why, advice: anyOf(keepData, giveUp) };
 }
 
 /** `--lost` does not give up an emptied folder: it may name the machine only for an FE on the same missing disk. */
-function comparisonWithoutDisks(v: ClusterView, node: BeNode): Comparison {
+function comparisonWithoutDisks(view: ClusterView, node: BeNode): Comparison {
   const why = `it had data in ${joinWithAnd(emptiedStorageFolders(node))}, which is empty now`;
-  if (v.leavingBackends.includes(node)) return abandonIfCalledLost(v, node, why, mountAdvice(node));
+  if (view.leavingBackends.includes(node)) return abandonIfCalledLost(view, node, why, mountAdvice(node));
   if (node.host.disks_lost === true) return { kind: node.state.data === 'lost' ? 'abandon' : 'forget-disks' };
+
   const { address: host } = node.host;
   const giveUp = way`If the data is lost, write ${yamlLine('disks_lost', true, { host })} at ${host} in cluster.yaml, and ${RUN_AGAIN}. That gives up the tablets that no other BE has.`;
   return { kind: 'refuse', why, advice: anyOf(mountAdvice(node), giveUp) };
 }
 
-export const backendsWithComparison = (v: ClusterView, kind: Comparison['kind']): BeNode[] =>
-  allBackends(v).filter(node => comparisonOf(v, node).kind === kind);
+export const backendsWithComparison = (view: ClusterView, kind: Comparison['kind']): BeNode[] =>
+  allBackends(view).filter(node => comparisonOf(view, node).kind === kind);
 
 /** Returns the members that a recovery drops, also those that neither cluster.yaml nor its history names. */
-export const rowsToAbandon = memoize((v: ClusterView): readonly BackendRow[] =>
-  (v.rows?.backends ?? []).filter(row => {
-    const node = allBackends(v).find(one => one.row === row);
-    if (node !== undefined) return comparisonOf(v, node).kind === 'abandon';
+export const rowsToAbandon = memoize((view: ClusterView): readonly BackendRow[] =>
+  (view.rows?.backends ?? []).filter(row => {
+    const node = allBackends(view).find(backend => backend.row === row);
+    if (node !== undefined) return comparisonOf(view, node).kind === 'abandon';
     return row.is_compute_node === true || !hasReportedTablets(row);
   }),
 );

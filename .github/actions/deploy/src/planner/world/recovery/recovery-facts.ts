@@ -22,14 +22,16 @@ export const NO_METADATA_GAP: MetadataGap = {
  * Returns the addresses at which a recovery asks for an FE's role: each FE that could witness a living leader. A former FE
  * is asked only if `--lost` names it, because its machine may belong to another cluster by now.
  */
-export function possibleQuorumWitnesses(v: ClusterView): string[] {
-  return [
-    ...new Set([
-      ...quorumByMachines(v, v.request.recovery?.lost).voters.map(({ address }) => address),
-      ...v.frontends.map(({ host }) => host.address),
-      ...(v.world.former_addresses ?? []).filter(address => isCalledLost(v, address)),
-    ]),
+export function possibleQuorumWitnesses(view: ClusterView): string[] {
+  const { voters } = quorumByMachines(view, view.request.recovery?.lost);
+  const lostFormerMachines = (view.world.former_addresses ?? []).filter(address => isCalledLost(view, address));
+
+  const addresses = [
+    ...voters.map(({ address }) => address),
+    ...view.frontends.map(({ host }) => host.address),
+    ...lostFormerMachines,
   ];
+  return [...new Set(addresses)];
 }
 
 /**
@@ -37,45 +39,51 @@ export function possibleQuorumWitnesses(v: ClusterView): string[] {
  * a node lives, the machines of the run are copies, or have been cut off. A recovered FE would then take the BEs away from
  * the real leader: a BE obeys whichever FE has seen more elections.
  */
-export function endpointsOutsideRun(v: ClusterView): RecordedEndpoint[] {
-  const frontends = allFrontends(v).flatMap(node => {
+export function endpointsOutsideRun(view: ClusterView): RecordedEndpoint[] {
+  const frontends = allFrontends(view).flatMap(node => {
     const port = Number(formerVariable(node, 'HTTP_PORT') ?? node.service.ports.http_port);
     const { node_name = '', state } = node.machine?.fe ?? {};
     // The name is `HOST_PORT` or `HOST_PORT_TIME`.
-    const [, named] = /^(.+?)_\d{1,5}(?:_\d+)?$/.exec(node_name) ?? [];
-    const hosts = [node.host.address, formerAddress(node), named, ...(state?.peers ?? [])];
+    const [, hostInName] = /^(.+?)_\d{1,5}(?:_\d+)?$/.exec(node_name) ?? [];
+    const hosts = [node.host.address, formerAddress(node), hostInName, ...(state?.peers ?? [])];
     return hosts.flatMap((host): RecordedEndpoint[] => (host == null ? [] : [{ kind: 'fe', host, port }]));
   });
-  const backends = allBackends(v).flatMap((node): RecordedEndpoint[] => {
+
+  const backends = allBackends(view).flatMap((node): RecordedEndpoint[] => {
     const host = formerAddress(node);
     const port = Number(formerVariable(node, 'BE_HTTP_PORT') ?? node.service.ports.be_http_port);
     return host === null ? [] : [{ kind: 'be', host, port }];
   });
-  const outside = [...frontends, ...backends].filter(({ host }) => !v.machines.has(host));
-  return [...new Map(outside.map(one => [hostPort(one.host, one.port), one])).values()];
+
+  const outside = [...frontends, ...backends].filter(({ host }) => !view.machines.has(host));
+  return [...new Map(outside.map(endpoint => [hostPort(endpoint.host, endpoint.port), endpoint])).values()];
 }
 
 /** Returns the nodes that the comparison still waits for. Only its second report shows which tablets a BE has lost. */
-export const backendsYetToReport = (v: ClusterView): BeNode[] =>
-  backendsWithComparison(v, 'compare').filter(node =>
+export const backendsYetToReport = (view: ClusterView): BeNode[] =>
+  backendsWithComparison(view, 'compare').filter(node =>
     isComputeNode(node)
       ? !isServing(node)
       : !hasReportedTablets(node.row) || (node.host.disks_lost === true && node.state.hasUnconfirmedTablets),
   );
 
 /** Whether the recovered FE leads without taking writes, and has the reports of all BEs. */
-export function canCompareVersions(v: ClusterView): boolean {
-  const survivor = recoveringFrontend(v);
-  if (survivor?.machine?.fe.recovery !== 'hold' || v.rows?.leader !== survivor.host.address) return false;
+export function canCompareVersions(view: ClusterView): boolean {
+  const survivor = recoveringFrontend(view);
+  if (survivor?.machine?.fe.recovery !== 'hold' || view.rows?.leader !== survivor.host.address) return false;
+
   // A lost BE stays alive for three heartbeats, and queries fail meanwhile.
-  if (v.rows.backends.some(row => row.alive && row.is_compute_node !== true && !hasReportedTablets(row))) return false;
-  return backendsYetToReport(v).length === 0;
+  const hasSilentMember = view.rows.backends.some(
+    row => row.alive && row.is_compute_node !== true && !hasReportedTablets(row),
+  );
+  return !hasSilentMember && backendsYetToReport(view).length === 0;
 }
 
 /** Returns the world in which the FE has the BEs' versions of these partitions. */
 export function withRaisedVersions(world: World, raised: readonly LaggingPartition[]): World {
   const gap = world.recovery?.gap;
   if (gap?.known !== true) return world;
+
   const ids = new Set(raised.map(({ id }) => id));
   const partitions = gap.value.partitions.filter(({ id }) => !ids.has(id));
   return { ...world, recovery: { ...world.recovery, gap: knownValue({ ...gap.value, partitions }) } };
@@ -85,5 +93,6 @@ export function withRaisedVersions(world: World, raised: readonly LaggingPartiti
 export function withComparedVersions(world: World): World {
   const leader = world.cluster.known ? findReachedMachine(world.hosts, world.cluster.value.leader ?? '') : undefined;
   if (leader?.fe.recovery !== 'hold' || world.recovery?.gap !== undefined) return world;
+
   return { ...world, recovery: { ...world.recovery, gap: knownValue(NO_METADATA_GAP) } };
 }

@@ -19,36 +19,39 @@ export const votesByMetadata = ({ machine, service }: FeNode): boolean =>
   (machine?.fe.role ?? service.role.toUpperCase()) === 'FOLLOWER';
 
 /** Whether more BEs belong to another cluster than to the one of this FE's metadata. */
-export function isOutnumberedByOtherCluster(v: ClusterView, node: FeNode): boolean {
-  const ids = v.backends.flatMap(one => memberClusterIdOf(one) || []);
-  const count = (id: string | null) => ids.filter(one => one === id).length;
+export function isOutnumberedByOtherCluster(view: ClusterView, node: FeNode): boolean {
+  const ids = view.backends.flatMap(backend => memberClusterIdOf(backend) || []);
+  const count = (id: string | null) => ids.filter(backendId => backendId === id).length;
   return hasWholeFolders(node) && ids.some(id => count(id) > count(clusterIdOf(node)));
 }
 
 /** Returns the FEs that have whole metadata of this cluster, even if it is an older copy. */
-export const frontendsWithMetadata = memoize((v: ClusterView): readonly FeNode[] =>
-  allFrontends(v).filter(
+export const frontendsWithMetadata = memoize((view: ClusterView): readonly FeNode[] =>
+  allFrontends(view).filter(
     node =>
       hasWholeFolders(node) &&
-      findOriginal(v, node) === null &&
+      findOriginal(view, node) === null &&
       !['half-joined', 'foreign'].includes(node.state.data) &&
-      !isOutnumberedByOtherCluster(v, node),
+      !isOutnumberedByOtherCluster(view, node),
   ),
 );
 
 /** Returns the FEs that have the metadata with which they last ran. */
-export const frontendsWithCurrentMetadata = (v: ClusterView): readonly FeNode[] =>
-  frontendsWithMetadata(v).filter(node => node.state.data !== 'older');
+export const frontendsWithCurrentMetadata = (view: ClusterView): readonly FeNode[] =>
+  frontendsWithMetadata(view).filter(node => node.state.data !== 'older');
 
 /**
  * Returns today's addresses of the followers on the saved lists. Only a machine with current metadata is believed, and
  * one that is called lost only if there is no other.
  */
-export function listedFollowers(v: ClusterView, calledLost: CalledLost): ReadonlySet<string> {
-  const current = frontendsWithCurrentMetadata(v);
+export function listedFollowers(view: ClusterView, calledLost: CalledLost): ReadonlySet<string> {
+  const current = frontendsWithCurrentMetadata(view);
   const kept = current.filter(({ host }) => !calledLost.has(host.address));
   const listed = (kept.length > 0 ? kept : current).flatMap(node => node.machine?.fe.state.peers ?? []);
-  return new Set(listed.map(peer => allFrontends(v).find(node => movedFrom(v, node) === peer)?.host.address ?? peer));
+
+  const currentAddressOf = (peer: string): string =>
+    allFrontends(view).find(node => movedFrom(view, node) === peer)?.host.address ?? peer;
+  return new Set(listed.map(currentAddressOf));
 }
 
 /**
@@ -56,11 +59,12 @@ export function listedFollowers(v: ClusterView, calledLost: CalledLost): Readonl
  * left. A person may name the wrong machine. So an FE that is called lost stays a survivor, unless it keeps exiting or
  * the other machines no longer list it.
  */
-export function survivorsOf(v: ClusterView, calledLost = NOBODY): readonly FeNode[] {
-  const current = frontendsWithCurrentMetadata(v);
-  if (current.length === 0) return frontendsWithMetadata(v);
+export function survivorsOf(view: ClusterView, calledLost = NOBODY): readonly FeNode[] {
+  const current = frontendsWithCurrentMetadata(view);
+  if (current.length === 0) return frontendsWithMetadata(view);
+
   const isKept = ({ host }: FeNode): boolean => !calledLost.has(host.address);
-  const listed = listedFollowers(v, calledLost);
+  const listed = listedFollowers(view, calledLost);
   const isMember = ({ host }: FeNode): boolean => listed.has(host.address) || !current.some(isKept);
   return current.filter(node => isKept(node) || (isMember(node) && !node.state.keepsExiting));
 }

@@ -16,12 +16,12 @@ export const recordedUncomparedEndpoints = ({ machines }: ClusterView): string[]
  * Whether this may be a BE that a recovery has dropped without comparing it. Addresses and ports change after a disaster,
  * so that is true of every BE without a row, for as long as the record has any entry.
  */
-export const mayBeUncompared = (v: ClusterView, node: ClusterNode): boolean =>
-  v.rows !== null &&
+export const mayBeUncompared = (view: ClusterView, node: ClusterNode): boolean =>
+  view.rows !== null &&
   node.row === null &&
-  recordedUncomparedEndpoints(v).length > 0 &&
-  movedNodes(v).every(moved => moved.node !== node);
+  recordedUncomparedEndpoints(view).length > 0 &&
+  movedNodes(view).every(moved => moved.node !== node);
 
 /** Whether the record names this very BE, so that a person has given up its data already. */
-export const wasDroppedUncompared = (v: ClusterView, node: ClusterNode): boolean =>
-  mayBeUncompared(v, node) && recordedUncomparedEndpoints(v).includes(declaredEndpoint(node));
+export const wasDroppedUncompared = (view: ClusterView, node: ClusterNode): boolean =>
+  mayBeUncompared(view, node) && recordedUncomparedEndpoints(view).includes(declaredEndpoint(node));

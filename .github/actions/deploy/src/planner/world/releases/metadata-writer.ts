@@ -63,7 +63,7 @@ function unguardedImageWriters({ frontends, backends }: ClusterView): string[] {
   return releasesOf([
     ...frontends.filter(hasImageSinceItsReleaseChange),
     ...(hasRollbackFailed ? backends : []),
-  ]).filter(release => !frontendReleases.every(other => isAtLeast(other, release)));
+  ]).filter(release => !frontendReleases.every(frontendRelease => isAtLeast(frontendRelease, release)));
 }
 
 const failsToStart = (node: FeNode): boolean =>
@@ -132,6 +132,6 @@ export const newestReleaseEverRun = memoize((view: ClusterView): string | null =
 
   const presentReleases = releasesOf(view.frontends);
   return newestOf(
-    earlierReleases.filter(earlier => presentReleases.every(now => metadataObstacle(earlier, now) === null)),
+    earlierReleases.filter(earlier => presentReleases.every(present => metadataObstacle(earlier, present) === null)),
   );
 });
