@@ -106,6 +106,7 @@ export function updateMachine(
 ): World {
   const answer = world.hosts[address];
   if (answer?.known !== true) return world;
+
   return { ...world, hosts: { ...world.hosts, [address]: knownValue(change(answer.value)) } };
 }
 
@@ -120,6 +121,7 @@ export function updateClusterRows(
   change: (rows: ClusterStatusRows) => Partial<ClusterStatusRows>,
 ): World {
   if (!world.cluster.known) return world;
+
   const { value } = world.cluster;
   return { ...world, cluster: knownValue({ ...value, ...change(value) }) };
 }
@@ -135,10 +137,13 @@ export const updateBackendRow = (
 
 /** Returns the world in which the FE on `host` leads, and the former leader is a follower. */
 export function withNewLeader(world: World, host: string): World {
-  const role = (row: FrontendRow) =>
-    row.host === host ? ('LEADER' as const) : row.role === 'LEADER' ? ('FOLLOWER' as const) : row.role;
+  const newRole = (row: FrontendRow): FrontendRow['role'] => {
+    if (row.host === host) return 'LEADER';
+    return row.role === 'LEADER' ? 'FOLLOWER' : row.role;
+  };
+
   return updateClusterRows(world, ({ frontends }) => ({
     leader: host,
-    frontends: frontends.map(row => ({ ...row, role: role(row) })),
+    frontends: frontends.map(row => ({ ...row, role: newRole(row) })),
   }));
 }

@@ -126,13 +126,12 @@ export interface MutableRunProgress extends RunProgress {
 
 /** Returns the progress of a run that has done nothing yet, with the state of the tablets and BEs at its start. */
 export function initialRunProgress(world: World): MutableRunProgress {
-  const rows = world.cluster.known ? world.cluster.value : null;
-  const listed = blacklistedIds(world);
-  const dead =
-    rows?.backends.filter(({ id, alive, is_compute_node }) => (!alive || listed.has(id)) && is_compute_node !== true) ??
-    [];
-  const confirmed = rows?.backends.filter(row => row.alive && hasReportedTwice(row)) ?? [];
+  const backends = world.cluster.known ? world.cluster.value.backends : [];
+  const blacklisted = blacklistedIds(world);
+  const dead = backends.filter(row => (!row.alive || blacklisted.has(row.id)) && row.is_compute_node !== true);
+  const confirmed = backends.filter(row => row.alive && hasReportedTwice(row));
   const unhealthy = countUnhealthyTablets(world.replicas);
+
   return {
     started_nodes: {},
     ...(!world.cluster.known && !world.table_replication.known && { was_planned_without_tables: true }),
@@ -166,8 +165,8 @@ export const newestMetadataImages = ({
 export const metadataImagesByFrontend = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
-      const hears = isNodeResponding(world.node_answers, nodeKey(address, 'starrocks-fe'));
-      return hears && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
+      const isResponding = isNodeResponding(world.node_answers, nodeKey(address, 'starrocks-fe'));
+      return isResponding && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
     }),
   );
 
@@ -228,10 +227,10 @@ export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
 export const EMPTY_RUN_PROGRESS: RunProgress = { started_nodes: {}, unhealthy_tablets_before: 0 };
 
 /** Returns the declared FEs, and those that were removed from cluster.yaml but may still vote. */
-export const allFrontends = (v: ClusterView): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
+export const allFrontends = (view: ClusterView): readonly FeNode[] => [...view.frontends, ...view.leavingFrontends];
 
 /** Returns the declared BEs, and those that were removed from cluster.yaml but may still hold replicas. */
-export const allBackends = (v: ClusterView): readonly BeNode[] => [...v.backends, ...v.leavingBackends];
+export const allBackends = (view: ClusterView): readonly BeNode[] => [...view.backends, ...view.leavingBackends];
 
 export const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
 
@@ -243,90 +242,116 @@ export interface ReachedMachine {
 
 /** Machines that answered and that this run may change. */
 export function selectedMachines({ desired, machines, request }: ClusterView): ReachedMachine[] {
-  const found: ReachedMachine[] = [];
+  const selected: ReachedMachine[] = [];
+
   for (const host of desired.hosts) {
     const machine = machines.get(host.address);
     if (machine !== undefined && !host.maintenance && requestIncludesHost(request, host.address))
-      found.push({ host, machine });
+      selected.push({ host, machine });
   }
-  return found;
+
+  return selected;
 }
 
 const NO_ROWS = { frontends: [], backends: [] };
 const frontendRows = memoize((rows: ClusterStatusRows['frontends']) => groupBy(rows, row => row.host));
 const backendRows = memoize((rows: ClusterStatusRows['backends']) => groupBy(rows, row => row.host));
 
-export function buildView(situation: PlannerInput): ClusterView {
-  const { desired, world, request, progress } = situation;
+export function buildView(input: PlannerInput): ClusterView {
+  const { desired, world } = input;
   const rows = world.cluster.known ? world.cluster.value : null;
   const { frontends, backends } = rows ?? NO_ROWS;
+  const frontendRowsByHost = frontendRows(frontends);
+  const backendRowsByHost = backendRows(backends);
+
   const machines = reachedMachines(world.hosts);
-  const [feRows, beRows] = [frontendRows(frontends), backendRows(backends)];
-  const leaderMachine = machines.get(rows?.leader ?? '') ?? null;
-  const keepsConfirmedTablets = (host: CompiledHost, key: string, row: ClusterNode['row']): boolean =>
-    row !== null &&
-    'id' in row &&
-    progress.initially_confirmed_backend_ids?.has(row.id) === true &&
-    progress.emptied_backends?.has(key) !== true &&
-    host.disks_lost !== true;
-  const node = <S extends ClusterNode['service'], R extends FrontendRow | BackendRow>(
-    { host, service, key }: ServicePlacement<S>,
-    row: R | null,
-  ) => {
-    const machine = machines.get(host.address) ?? null;
-    const answer = world.node_answers[key];
-    const answersRequests = answer?.known === true ? answer.value : null;
-    const container = machine?.containers.find(one => one.service === service.name) ?? null;
-    const state = nodeStateOf(
-      { key, host, service, machine, container, row, answersRequests },
-      {
-        clusterId: frontends[0]?.cluster_id,
-        leaderMachine,
-        hasRecentHeartbeat: row !== null && hasRecentHeartbeat(rows, row),
-        hasRunStoppedNodes: progress.has_stopped_node === true,
-        earlierStartTime: progress.started_nodes[key]?.start_time ?? null,
-        needsNoTabletReport:
-          desired.shared_data !== undefined || isComputeService(service) || keepsConfirmedTablets(host, key, row),
-      },
-    );
-    const isSelectedForRun =
-      !host.maintenance &&
-      requestIncludesHost(request, host.address) &&
-      requestIncludesService(request, service.name) &&
-      request.skippedNodes?.includes(key) !== true;
-    // A spread of the observed facts would be slower, and a plan for many machines builds thousands of views.
-    return { key, host, service, machine, container, row, answersRequests, state, isSelectedForRun };
-  };
-  const frontend = (place: ServicePlacement<FeService>): FeNode => {
+  const sources: NodeSources = { input, rows, machines, leaderMachine: machines.get(rows?.leader ?? '') ?? null };
+  const buildFrontend = (place: ServicePlacement<FeService>): FeNode => {
     const port = place.service.ports.edit_log_port;
-    return node(place, feRows.get(place.host.address)?.find(one => one.edit_log_port === port) ?? null);
+    const row = frontendRowsByHost.get(place.host.address)?.find(({ edit_log_port }) => edit_log_port === port);
+    return buildNode(sources, place, row ?? null);
   };
-  const backend = (place: ServicePlacement<BeService>): BeNode => {
+  const buildBackend = (place: ServicePlacement<BeService>): BeNode => {
     const port = place.service.ports.heartbeat_service_port;
-    return node(place, beRows.get(place.host.address)?.find(one => one.heartbeat_port === port) ?? null);
+    const row = backendRowsByHost.get(place.host.address)?.find(({ heartbeat_port }) => heartbeat_port === port);
+    return buildNode(sources, place, row ?? null);
   };
+
   const declared = servicePlacementsOf(desired.hosts);
   const leaving = servicePlacementsOf(world.leaving_hosts);
   return {
-    ...situation,
+    ...input,
     machines,
     rows,
-    frontends: declared.frontends.map(frontend),
-    backends: declared.backends.map(backend),
-    leavingFrontends: leaving.frontends.map(frontend),
-    leavingBackends: leaving.backends.map(backend),
+    frontends: declared.frontends.map(buildFrontend),
+    backends: declared.backends.map(buildBackend),
+    leavingFrontends: leaving.frontends.map(buildFrontend),
+    leavingBackends: leaving.backends.map(buildBackend),
   };
 }
+
+/** The facts that all nodes of a view share. */
+interface NodeSources extends Pick<ClusterView, 'rows' | 'machines'> {
+  readonly input: PlannerInput;
+  readonly leaderMachine: ObservedMachine | null;
+}
+
+function buildNode<Service extends ClusterNode['service'], Row extends FrontendRow | BackendRow>(
+  { input: { desired, world, request, progress }, rows, machines, leaderMachine }: NodeSources,
+  { host, service, key }: ServicePlacement<Service>,
+  row: Row | null,
+) {
+  const machine = machines.get(host.address) ?? null;
+  const answer = world.node_answers[key];
+  const answersRequests = answer?.known === true ? answer.value : null;
+  const container = machine?.containers.find(candidate => candidate.service === service.name) ?? null;
+
+  const needsNoTabletReport =
+    desired.shared_data !== undefined || isComputeService(service) || keepsConfirmedTablets(progress, host, key, row);
+  const state = nodeStateOf(
+    { key, host, service, machine, container, row, answersRequests },
+    {
+      clusterId: rows?.frontends[0]?.cluster_id,
+      leaderMachine,
+      hasRecentHeartbeat: row !== null && hasRecentHeartbeat(rows, row),
+      hasRunStoppedNodes: progress.has_stopped_node === true,
+      earlierStartTime: progress.started_nodes[key]?.start_time ?? null,
+      needsNoTabletReport,
+    },
+  );
+
+  const isSelectedForRun =
+    !host.maintenance &&
+    requestIncludesHost(request, host.address) &&
+    requestIncludesService(request, service.name) &&
+    request.skippedNodes?.includes(key) !== true;
+
+  // A spread of the observed facts would be slower, and a plan for many machines builds thousands of views.
+  return { key, host, service, machine, container, row, answersRequests, state, isSelectedForRun };
+}
+
+/** Whether the BE had confirmed its tablets before this run, and has lost no data since. */
+const keepsConfirmedTablets = (
+  progress: RunProgress,
+  host: CompiledHost,
+  key: string,
+  row: ClusterNode['row'],
+): boolean =>
+  row !== null &&
+  'id' in row &&
+  progress.initially_confirmed_backend_ids?.has(row.id) === true &&
+  progress.emptied_backends?.has(key) !== true &&
+  host.disks_lost !== true;
 
 /**
  * Returns how many tablets were unhealthy before this run's first step. Returns 0 once a BE is back that was
  * dead or blacklisted then: it lacks replicas until they are copied, and the other BEs are needed meanwhile.
  */
 export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterView): number {
-  const listed = blacklistedIds(world);
-  const isBack =
-    rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && progress.initially_dead_backend_ids?.has(id)) ??
-    false;
+  const blacklisted = blacklistedIds(world);
+  const isBack = (rows?.backends ?? []).some(
+    ({ id, alive }) => alive && !blacklisted.has(id) && progress.initially_dead_backend_ids?.has(id),
+  );
   return isBack ? 0 : progress.unhealthy_tablets_before;
 }
 
@@ -334,25 +359,26 @@ export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterVie
  * Returns how many unhealthy tablets a restart tolerates: the number from before any change. An upgrade or downgrade
  * uses the number that its first run saved, so that a later run does not accept damage that a killed run has left.
  */
-export const unhealthyTabletBaseline = memoize(
-  (v: ClusterView): number =>
-    v.frontends.find(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined)?.machine?.fe.state
-      .unhealthy_tablets_before ?? unhealthyTabletsAtRunStart(v),
-);
+export const unhealthyTabletBaseline = memoize((view: ClusterView): number => {
+  const savedCounts = view.frontends.map(node => node.machine?.fe.state.unhealthy_tablets_before);
+  return savedCounts.find(count => count !== undefined) ?? unhealthyTabletsAtRunStart(view);
+});
 
 /** Returns how many more tablets are unhealthy than a restart tolerates; 0 if none are. */
-export const newlyUnhealthyTablets = (v: ClusterView): KnownOrUnknown<number> =>
-  mapKnown(countUnhealthyTablets(v.world.replicas), count => Math.max(0, count - unhealthyTabletBaseline(v)));
+export const newlyUnhealthyTablets = (view: ClusterView): KnownOrUnknown<number> =>
+  mapKnown(countUnhealthyTablets(view.world.replicas), count => Math.max(0, count - unhealthyTabletBaseline(view)));
 
 /** Rows of BEs that neither cluster.yaml nor its history in git names. */
 export const undeclaredBackendMembers = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
   const places = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving_hosts)];
-  return rows?.backends.filter(row => places.every(those => backendPlacementOf(those, row) === undefined)) ?? [];
+  return (
+    rows?.backends.filter(row => places.every(placements => backendPlacementOf(placements, row) === undefined)) ?? []
+  );
 });
 
 /** Returns the BEs and compute nodes that any FE has blacklisted. For the clients of that FE, they are down. */
-export const blacklistedBackends = memoize((v: ClusterView): readonly BeNode[] =>
-  allBackends(v).filter(node => blacklistEntriesForBackend(v.world, node).length > 0),
+export const blacklistedBackends = memoize((view: ClusterView): readonly BeNode[] =>
+  allBackends(view).filter(node => blacklistEntriesForBackend(view.world, node).length > 0),
 );
 
 /** Whether this run may change the node, and its machine has answered. */
@@ -370,24 +396,28 @@ export const runsDeclaredContainer = (node: ClusterNode): boolean =>
 export function whyAdoptedContainerMustGo(node: ClusterNode): string | null {
   const { container } = node;
   if (container?.is_adopted !== true) return null;
-  if (isCrashLooping(node) || (isContainerRestarting(node) && isDown(node)))
-    return 'its adopted container keeps exiting';
-  const shared = container.overwritten_files?.find(({ is_shared }) => is_shared);
-  return shared === undefined ? null : `its adopted container could not start with ${shared.path}`;
+
+  const keepsExiting = isCrashLooping(node) || (isContainerRestarting(node) && isDown(node));
+  if (keepsExiting) return 'its adopted container keeps exiting';
+
+  const sharedFile = container.overwritten_files?.find(({ is_shared }) => is_shared);
+  return sharedFile === undefined ? null : `its adopted container could not start with ${sharedFile.path}`;
 }
 
 /**
  * Whether a start or restart gives this adopted node a new container. It does not if that would apply a change of
  * cluster.yaml, which only a deploy may. A node that leaves has no compiled files for a new container.
  */
-export const isReplacedAtStart = (v: ClusterView, node: ClusterNode): boolean =>
+export const isReplacedAtStart = (view: ClusterView, node: ClusterNode): boolean =>
   node.container?.is_adopted === true &&
   node.container.digest === node.service.digest &&
-  v.leavingBackends.every(leaving => leaving !== node);
+  view.leavingBackends.every(leaving => leaving !== node);
 
 /** Whether the node is down, and its adopted container goes at once. One that keeps exiting runs for moments. */
-export const isAdoptedContainerGoing = (v: ClusterView, node: ClusterNode): boolean =>
-  isReplacedAtStart(v, node) && isDown(node) && (!isContainerRunning(node) || whyAdoptedContainerMustGo(node) !== null);
+export const isAdoptedContainerGoing = (view: ClusterView, node: ClusterNode): boolean =>
+  isReplacedAtStart(view, node) &&
+  isDown(node) &&
+  (!isContainerRunning(node) || whyAdoptedContainerMustGo(node) !== null);
 
 /** Whether the node's container has an outdated definition, and this run may restart it. */
 export const needsNewContainerDefinition = (node: ClusterNode): boolean =>
@@ -426,20 +456,24 @@ export function observedReleases({
 }
 
 /** Caches the result of `staleFiles` for each observed machine, because the planner asks for it many times. */
-const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; readonly stalePaths: readonly string[] }>();
+const staleFilesCache = new WeakMap<
+  ObservedMachine,
+  { readonly host: CompiledHost; readonly stalePaths: readonly string[] }
+>();
 
 /** Paths of the host whose bytes differ from the compiled ones. */
 export function staleFiles(host: CompiledHost, machine: ObservedMachine): readonly string[] {
-  const found = staleOf.get(machine);
-  if (found?.host === host) return found.stalePaths;
+  const cached = staleFilesCache.get(machine);
+  if (cached?.host === host) return cached.stalePaths;
+
   const paths = host.files.filter(file => machine.file_hashes[file.path] !== file.sha256).map(file => file.path);
-  staleOf.set(machine, { host, stalePaths: paths });
+  staleFilesCache.set(machine, { host, stalePaths: paths });
   return paths;
 }
 
 /** Returns the addresses of the other FEs that a machine should know: the followers that have joined. */
-export function peerFrontendsFor(v: ClusterView, address: string): string[] {
-  const voters = v.rows?.frontends.filter(isVoter) ?? [];
+export function peerFrontendsFor(view: ClusterView, address: string): string[] {
+  const voters = view.rows?.frontends.filter(isVoter) ?? [];
   return voters
     .map(row => row.host)
     .filter(host => host !== address)

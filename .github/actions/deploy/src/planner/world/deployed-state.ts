@@ -14,12 +14,16 @@ export const clusterJsonDigest = ({ timeouts: _, ...cluster }: ClusterJson): str
  * because an update of this program changes scripts, and keeps those digests.
  */
 export function hasFilesOfCluster(cluster: ClusterJson, address: string, machine: ObservedMachine): boolean {
-  const host = cluster.hosts.find(one => one.address === address);
+  const host = cluster.hosts.find(declared => declared.address === address);
   if (host === undefined) return false;
   if (staleFiles(host, machine).length === 0) return true;
-  const [services, { containers }] = [allServicesOf(host), machine];
+
+  const services = allServicesOf(host);
+  const { containers } = machine;
   return (
     services.length === containers.length &&
-    services.every(({ name, digest }) => containers.some(one => one.service === name && one.digest === digest))
+    services.every(({ name, digest }) =>
+      containers.some(container => container.service === name && container.digest === digest),
+    )
   );
 }

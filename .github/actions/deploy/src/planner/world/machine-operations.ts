@@ -70,7 +70,7 @@ interface StopOptions {
 }
 
 /** Returns its argument. It only lets the type checker infer the fields of each kind of operation. */
-const kind = <Fields = unknown>(one: MachineOperationKind<Fields>) => one;
+const kind = <Fields = unknown>(definition: MachineOperationKind<Fields>) => definition;
 
 /**
  * Defines every operation that a run can do on a machine, and simulates its effect. None deletes a data or metadata
@@ -125,43 +125,48 @@ export const machineOperations = {
     stopsService: true,
     machineAfter: (machine, operation, desired) => {
       const { host, service: name, digest } = operation;
-      const service = allServicesOf(declaredHostAt(desired, host)).find(one => one.name === name);
-      const moved = withFiles(machine, operation, desired);
-      if (service === undefined) return moved;
+      const service = allServicesOf(declaredHostAt(desired, host)).find(declared => declared.name === name);
+      const installed = withServiceFiles(machine, operation, desired);
+      if (service === undefined) return installed;
+
       const mounts =
         'data' in service
           ? { [AUXILIARY_SERVICE_DATA_FOLDERS[service.kind]]: service.data }
           : Object.fromEntries(service.folders.map(folder => [folder.container, folder.host]));
       const { image } = service;
-      return withNewContainer(moved, { service: name, digest, image, mount_sources_by_target: mounts, ...STARTED });
+      return withNewContainer(installed, { service: name, digest, image, mount_sources_by_target: mounts, ...STARTED });
     },
     statesIfCutOff: (machine, operation, desired) => {
       const { host, service: name, graceful } = operation;
-      const service = nodeServicesOf(declaredHostAt(desired, host)).find(one => one.name === name);
-      const old = machine.containers.find(one => one.service === name);
+      const service = nodeServicesOf(declaredHostAt(desired, host)).find(declared => declared.name === name);
+      const oldContainer = machine.containers.find(container => container.service === name);
+
       // If the service gives up a disk, its container stops first. Then the files move into place. The old container
       // still exists at that moment, or Compose has just removed it to create the new one.
       const leavesDisk =
-        service !== undefined && old !== undefined && undeclaredStorageFolders(service, old).length > 0;
-      const before = leavesDisk ? [withStoppedContainer(machine, name)] : [];
-      const moved = withFiles(before[0] ?? machine, operation, desired);
+        service !== undefined &&
+        oldContainer !== undefined &&
+        undeclaredStorageFolders(service, oldContainer).length > 0;
+      const beforeFiles = leavesDisk ? withStoppedContainer(machine, name) : machine;
+      const installed = withServiceFiles(beforeFiles, operation, desired);
+
+      const states = leavesDisk ? [beforeFiles, installed] : [installed];
       // With a graceful exit, the FE stops only after the files have moved, so that it serves clients until then.
-      return [
-        ...before,
-        moved,
-        ...(graceful ? [withStoppedContainer(moved, name)] : []),
-        withoutContainer(moved, name),
-      ];
+      if (graceful) states.push(withStoppedContainer(installed, name));
+      return [...states, withoutContainer(installed, name)];
     },
   }),
   /** Move files into place whose change needs no restart: these paths, or all if there are none. */
   refresh: kind<{ readonly digest: string; readonly only_paths?: readonly string[] }>({
     nameInErrors: 'replacing files',
     machineAfter: (machine, { host, only_paths }, desired) => {
-      const moved = declaredHostAt(desired, host).files.filter(
+      const files = declaredHostAt(desired, host).files.filter(
         ({ path }) => only_paths === undefined || only_paths.includes(path),
       );
-      return { ...machine, file_hashes: { ...(only_paths !== undefined && machine.file_hashes), ...sums(moved) } };
+      return {
+        ...machine,
+        file_hashes: { ...(only_paths !== undefined && machine.file_hashes), ...hashesByPath(files) },
+      };
     },
   }),
   /** Save the list of FEs in the machine's state/, where a starting node looks for the cluster. */
@@ -182,11 +187,11 @@ export const machineOperations = {
     machineAfter: (machine, { switches, unhealthy_tablets_before, reads_newer_journal }) =>
       updateFeData(machine, fe => {
         const { unhealthy_tablets_before: _, reads_newer_journal: __, ...state } = fe.state;
-        const more = {
+        const optionalFields = {
           ...(unhealthy_tablets_before !== null && { unhealthy_tablets_before }),
           ...(reads_newer_journal && { reads_newer_journal }),
         };
-        return { ...fe, state: { ...state, settings_before_upgrade: switches, ...more } };
+        return { ...fe, state: { ...state, settings_before_upgrade: switches, ...optionalFields } };
       }),
   }),
   /** Make the FE start with `checkpoint_only_on_leader`, and save the cluster's own value; null ends that. */
@@ -208,11 +213,8 @@ export const machineOperations = {
     nameInErrors: 'saving the drain of',
     machineAfter: (machine, { service, tablet_count }) => {
       const { drain: _, ...data } = machine.be[service] ?? NO_DATA;
-      return withBe(
-        machine,
-        service,
-        tablet_count === null ? data : { ...data, drain: { initial_tablet_count: tablet_count, elapsed_seconds: 0 } },
-      );
+      if (tablet_count === null) return withBe(machine, service, data);
+      return withBe(machine, service, { ...data, drain: { initial_tablet_count: tablet_count, elapsed_seconds: 0 } });
     },
   }),
   /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
@@ -293,12 +295,13 @@ export const machineOperations = {
     nameInErrors: 'taking over',
     machineAfter: (machine, operation, desired) => {
       const { service, container_id, digest } = operation;
-      const moved = withFiles(machine, operation, desired);
-      const found = machine.hand_made_containers.find(one => one.id === container_id);
-      if (found === undefined) return moved;
-      const { image, state, started_at, mount_sources_by_target } = found;
+      const installed = withServiceFiles(machine, operation, desired);
+      const adopted = machine.hand_made_containers.find(container => container.id === container_id);
+      if (adopted === undefined) return installed;
+
+      const { image, state, started_at, mount_sources_by_target } = adopted;
       return {
-        ...withNewContainer(moved, {
+        ...withNewContainer(installed, {
           service,
           digest,
           image,
@@ -308,25 +311,26 @@ export const machineOperations = {
           mount_sources_by_target,
           is_adopted: true,
         }),
-        hand_made_containers: machine.hand_made_containers.filter(one => one !== found),
-        // `strangers` lists the same container by its name.
+        hand_made_containers: machine.hand_made_containers.filter(container => container !== adopted),
+        // `foreign_starrocks` lists the same container by its name.
         foreign_starrocks: machine.foreign_starrocks.filter(
-          one => !one.startsWith(foreignContainerPrefix(found.service)),
+          description => !description.startsWith(foreignContainerPrefix(adopted.service)),
         ),
       };
     },
-    statesIfCutOff: (machine, operation, desired) => [withFiles(machine, operation, desired)],
+    statesIfCutOff: (machine, operation, desired) => [withServiceFiles(machine, operation, desired)],
   }),
   /** Give an adopted container a file back that it can start with: its own if it still sees that, or the substitute. */
   restoreFile: kind<OnContainer & { readonly file: OverwrittenFile }>({
     nameInErrors: 'restoring a file of',
     machineAfter: (machine, { service, file }) => ({
       ...machine,
-      containers: machine.containers.map(one => {
-        if (one.service !== service) return one;
-        const { overwritten_files = [], ...rest } = one;
-        const others = overwritten_files.filter(({ path }) => path !== file.path);
-        return others.length === 0 ? rest : { ...rest, overwritten_files: others };
+      containers: machine.containers.map(container => {
+        if (container.service !== service) return container;
+
+        const { overwritten_files = [], ...rest } = container;
+        const otherFiles = overwritten_files.filter(({ path }) => path !== file.path);
+        return otherFiles.length === 0 ? rest : { ...rest, overwritten_files: otherFiles };
       }),
     }),
   }),
@@ -348,8 +352,9 @@ export const machineOperations = {
     machineAfter: (machine, operation, desired) => {
       const { service, expected_digest, digest, conf_path } = operation;
       // .env contains the digest, so it is replaced too. The machine keeps the old digest there: see containers.sh.
-      const moved = expected_digest === digest ? machine : withPaths(machine, operation, desired, [conf_path, '.env']);
-      return withContainer(moved, service, { digest, settings_being_changed: [] });
+      const installed =
+        expected_digest === digest ? machine : withPaths(machine, operation, desired, [conf_path, '.env']);
+      return withContainer(installed, service, { digest, settings_being_changed: [] });
     },
     statesIfCutOff: (machine, operation, desired) =>
       operation.expected_digest === operation.digest
@@ -374,7 +379,8 @@ export const machineOperations = {
   restart: kind<OnContainer & StopOptions>({
     nameInErrors: 'restarting',
     stopsService: true,
-    machineAfter: (machine, { service }) => withOlderCopies(withNewStartScript(restarted(machine, service), service)),
+    machineAfter: (machine, { service }) =>
+      withOlderCopies(withNewStartScript(withRestartedContainer(machine, service), service)),
     statesIfCutOff: (machine, { service }) => [withStoppedContainer(machine, service)],
   }),
   /** Create the missing container from the files that are in place, which have this definition. It does not start. */
@@ -402,10 +408,11 @@ export const machineOperations = {
       if (service === 'starrocks-fe') {
         return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, joined_cluster_id: null } }));
       }
-      const there = machine.be[service];
-      if (there === undefined) return machine;
+      const current = machine.be[service];
+      if (current === undefined) return machine;
+
       // Only the membership says which folders had data.
-      const { lost_folders: _, ...data } = there;
+      const { lost_folders: _, ...data } = current;
       return withBe(machine, service, { ...data, joined_cluster_id: null });
     },
   }),
@@ -417,9 +424,10 @@ export const machineOperations = {
     nameInErrors: 'giving up the lost disks of',
     gate: ({ host, service }) => ({ kind: 'disks-spared', node: nodeKey(host, service) }),
     machineAfter: (machine, { service }) => {
-      const there = machine.be[service];
-      if (there === undefined) return machine;
-      const { lost_folders: _, ...data } = there;
+      const current = machine.be[service];
+      if (current === undefined) return machine;
+
+      const { lost_folders: _, ...data } = current;
       // A BE without any data forgets its membership too: its start script would refuse to start it.
       return withBe(machine, service, {
         ...data,
@@ -470,10 +478,10 @@ export const machineOperations = {
   /** Rename the old data folders in place. The node must already work with the copies. */
   leaveData: kind<OnService & { readonly copies: readonly Pick<DataFolderCopy, 'path' | 'old_folder_renamed_to'>[] }>({
     nameInErrors: 'renaming the old data folders of',
-    machineAfter: (machine, { copies: left }) => {
+    machineAfter: (machine, { copies }) => {
       const { data_copies = [], ...rest } = machine;
-      const others = data_copies.filter(({ path }) => left.every(one => one.path !== path));
-      return others.length === 0 ? rest : { ...rest, data_copies: others };
+      const otherCopies = data_copies.filter(({ path }) => copies.every(copy => copy.path !== path));
+      return otherCopies.length === 0 ? rest : { ...rest, data_copies: otherCopies };
     },
   }),
   /** Write a small object where the cluster is to keep its data, from this machine, and delete it. */
@@ -498,7 +506,7 @@ export const machineOperations = {
   reboot: kind<{ readonly services: readonly ServiceName[] }>({
     nameInErrors: 'rebooting',
     machineAfter: machine => ({ ...machine, reboot_phase: 'back' }),
-    statesIfCutOff: (machine, { services }) => [services.reduce(restarted, machine)],
+    statesIfCutOff: (machine, { services }) => [services.reduce(withRestartedContainer, machine)],
   }),
   /** Record on the machine that its reboot is over, so that a run that resumes this one does not reboot it again. */
   endReboot: kind({
@@ -534,15 +542,15 @@ export function declaredHostAt(desired: ClusterJson, address: string): CompiledH
   return host;
 }
 
-const sums = (files: CompiledHost['files']) => Object.fromEntries(files.map(file => [file.path, file.sha256]));
+const hashesByPath = (files: CompiledHost['files']) => Object.fromEntries(files.map(file => [file.path, file.sha256]));
 
-function withFiles(
+function withServiceFiles(
   machine: ObservedMachine,
   { host, service }: OnHost & OnService,
   desired: ClusterJson,
 ): ObservedMachine {
-  const moved = declaredHostAt(desired, host).files.filter(file => file.service === null || file.service === service);
-  return { ...machine, file_hashes: { ...machine.file_hashes, ...sums(moved) } };
+  const files = declaredHostAt(desired, host).files.filter(file => file.service === null || file.service === service);
+  return { ...machine, file_hashes: { ...machine.file_hashes, ...hashesByPath(files) } };
 }
 
 function withPaths(
@@ -551,8 +559,8 @@ function withPaths(
   desired: ClusterJson,
   paths: readonly string[],
 ): ObservedMachine {
-  const moved = declaredHostAt(desired, host).files.filter(({ path }) => paths.includes(path));
-  return { ...machine, file_hashes: { ...machine.file_hashes, ...sums(moved) } };
+  const files = declaredHostAt(desired, host).files.filter(({ path }) => paths.includes(path));
+  return { ...machine, file_hashes: { ...machine.file_hashes, ...hashesByPath(files) } };
 }
 
 /** Returns the machine with a copy in this state for each folder. Without `tablets`, a copy keeps its earlier count. */
@@ -563,10 +571,10 @@ function withCopies(
   tablets?: number,
 ): ObservedMachine {
   const { data_copies = [] } = machine;
-  const made = folders.map(({ oldFolder, newFolder: path }): DataFolderCopy => {
-    const before = data_copies.find(one => one.path === path);
+  const newCopies = folders.map(({ oldFolder, newFolder: path }): DataFolderCopy => {
+    const earlierCopy = data_copies.find(copy => copy.path === path);
     return {
-      ...before,
+      ...earlierCopy,
       path,
       old_folder: oldFolder,
       old_folder_renamed_to: `${oldFolder}.moved`,
@@ -574,10 +582,9 @@ function withCopies(
       ...(tablets !== undefined && { tablet_count: tablets }),
     };
   });
-  return {
-    ...machine,
-    data_copies: [...data_copies.filter(one => made.every(({ path }) => path !== one.path)), ...made],
-  };
+
+  const otherCopies = data_copies.filter(copy => newCopies.every(({ path }) => path !== copy.path));
+  return { ...machine, data_copies: [...otherCopies, ...newCopies] };
 }
 
 /** Marks complete data copies as outdated, because a node that runs again writes new data. */
@@ -586,7 +593,7 @@ const withOlderCopies = (machine: ObservedMachine): ObservedMachine =>
     ? machine
     : {
         ...machine,
-        data_copies: machine.data_copies.map(one => (one.state === 'whole' ? { ...one, state: 'near' } : one)),
+        data_copies: machine.data_copies.map(copy => (copy.state === 'whole' ? { ...copy, state: 'near' } : copy)),
       };
 
 const withoutWritingNote = ({ has_written_under_guard: _, ...state }: FeState): FeState => state;
@@ -602,25 +609,31 @@ const withNewStartScript = (machine: ObservedMachine, service: ServiceName): Obs
     ? updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, metadata_refused: false } }))
     : machine;
 
-function withEmptyStorage(machine: ObservedMachine, service: ServiceName, member: string | null): ObservedMachine {
+function withEmptyStorage(
+  machine: ObservedMachine,
+  service: ServiceName,
+  joinedClusterId: string | null,
+): ObservedMachine {
   const { lost_folders: _, possibly_older_folders: __, ...data } = machine.be[service] ?? NO_DATA;
-  return withBe(machine, service, { ...data, ...NO_DATA, joined_cluster_id: member });
+  return withBe(machine, service, { ...data, ...NO_DATA, joined_cluster_id: joinedClusterId });
 }
 
 const withContainer = (machine: ObservedMachine, service: string, change: Partial<Container>): ObservedMachine => ({
   ...machine,
-  containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
+  containers: machine.containers.map(container =>
+    container.service === service ? { ...container, ...change } : container,
+  ),
 });
 
 export const withStoppedContainer = (machine: ObservedMachine, service: string) =>
   withContainer(machine, service, { state: 'exited' });
 
-const restarted = (machine: ObservedMachine, service: ServiceName) =>
+const withRestartedContainer = (machine: ObservedMachine, service: ServiceName) =>
   withContainer(machine, service, { ...STARTED, restarts: 0, settings_being_changed: [] });
 
 const withoutContainer = (machine: ObservedMachine, service: string): ObservedMachine => ({
   ...machine,
-  containers: machine.containers.filter(one => one.service !== service),
+  containers: machine.containers.filter(container => container.service !== service),
 });
 
 const withNewContainer = (
@@ -629,7 +642,7 @@ const withNewContainer = (
 ): ObservedMachine => ({
   ...machine,
   containers: [
-    ...machine.containers.filter(one => one.service !== container.service),
+    ...machine.containers.filter(({ service }) => service !== container.service),
     { ...container, image_id: machine.image_ids_by_reference[container.image] ?? 'unknown', restarts: 0 },
   ],
 });

@@ -40,11 +40,14 @@ export const sqlOperationForNode = (
 
 /** Returns a phrase such as `starting starrocks-be` or `adding the follower 10.0.0.3`, for "in the middle of …". */
 export function operationText(operation: Operation): string {
-  const [{ nameInErrors }, about] =
-    operation.kind === 'sql'
-      ? [sqlStatementDefinition(operation.statement), operation.statement]
-      : [machineOperationDefinition(operation), operation];
-  return `${nameInErrors} ${'service' in about ? about.service : 'port' in about ? about.host : ''}`.trimEnd();
+  if (operation.kind === 'sql')
+    return phraseAbout(operation.statement, sqlStatementDefinition(operation.statement).nameInErrors);
+  return phraseAbout(operation, machineOperationDefinition(operation).nameInErrors);
+}
+
+function phraseAbout(subject: SqlStatement | MachineOperation, action: string): string {
+  if ('service' in subject) return `${action} ${subject.service}`;
+  return 'port' in subject ? `${action} ${subject.host}` : action;
 }
 
 /** Returns the safety checks that must pass right before these operations, in any step that contains them. */
@@ -76,31 +79,39 @@ export function worldAfterOperation(operation: Operation, desired: ClusterJson, 
     const { statement } = operation;
     return world.cluster.known ? sqlStatementDefinition(statement).worldAfter(world, statement, desired) : world;
   }
+
   const { machineAfter } = machineOperationDefinition(operation);
   const stopped = serviceStoppedBy(operation);
   const changed = forgetDriftOfStoppedNodes(
     updateMachine(world, operation.host, machine => machineAfter(machine, operation, desired)),
     key => stopped !== null && key === nodeKey(stopped.host, stopped.service),
   );
-  if (stopped?.service !== 'starrocks-fe') return changed;
-  // An FE keeps changed settings and its blacklist in memory only: after a restart, it has the values of its fe.conf,
-  // and an empty blacklist.
-  const { [stopped.host]: _, ...switches } = changed.upgrade_overrides_by_fe;
-  const { [stopped.host]: __, ...blacklists } = changed.blacklists_by_fe ?? {};
-  const { [stopped.host]: ___, ...leaderWritesImages } = changed.leader_writes_images_by_fe ?? {};
-  const answers = withoutErrorAnswer(changed.node_answers, nodeKey(stopped.host, stopped.service));
+  return stopped?.service === 'starrocks-fe' ? withoutFrontendMemory(changed, stopped.host) : changed;
+}
+
+/**
+ * An FE keeps changed settings and its blacklist in memory only: after a restart, it has the values of its fe.conf, and
+ * an empty blacklist.
+ */
+function withoutFrontendMemory(world: World, host: string): World {
+  const { [host]: _, ...switches } = world.upgrade_overrides_by_fe;
+  const { [host]: __, ...blacklists } = world.blacklists_by_fe ?? {};
+  const { [host]: ___, ...leaderWritesImages } = world.leader_writes_images_by_fe ?? {};
+  const answers = withoutErrorAnswer(world.node_answers, nodeKey(host, 'starrocks-fe'));
+
   return {
-    ...changed,
+    ...world,
     node_answers: answers,
     upgrade_overrides_by_fe: switches,
     leader_writes_images_by_fe: leaderWritesImages,
-    ...(changed.blacklists_by_fe !== undefined && { blacklists_by_fe: blacklists }),
+    ...(world.blacklists_by_fe !== undefined && { blacklists_by_fe: blacklists }),
   };
 }
 
 /** Forgets the error with which an FE has answered: its connections end with its process. */
 function withoutErrorAnswer(answers: World['node_answers'], key: string): World['node_answers'] {
   if (answers[key]?.error === undefined) return answers;
+
   const { error: _, ...answer } = answers[key];
   return { ...answers, [key]: answer };
 }
@@ -159,6 +170,7 @@ export interface OperationOutcomes {
 
 export function operationOutcomes(operation: Operation, desired: ClusterJson, world: World): OperationOutcomes {
   const worldIfDone = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
+
   if (operation.kind === 'sql') {
     const { statement } = operation;
     return {
@@ -166,16 +178,15 @@ export function operationOutcomes(operation: Operation, desired: ClusterJson, wo
       statesIfCutOff: [world, ...(sqlStatementDefinition(statement).statesIfCutOff?.(world, statement) ?? [])],
     };
   }
+
   const machine = world.hosts[operation.host];
   if (machine?.known !== true) return { worldIfDone, statesIfCutOff: [world] };
-  const between = machineOperationDefinition(operation).statesIfCutOff?.(machine.value, operation, desired) ?? [];
-  const worlds = between.map(one =>
-    worldAfterHeartbeats(
-      desired,
-      updateMachine(world, operation.host, () => one),
-    ),
-  );
-  return { worldIfDone, statesIfCutOff: [world, ...worlds] };
+
+  const { statesIfCutOff } = machineOperationDefinition(operation);
+  const cutOffWorlds = (statesIfCutOff?.(machine.value, operation, desired) ?? [])
+    .map(cutOffMachine => updateMachine(world, operation.host, () => cutOffMachine))
+    .map(cutOffWorld => worldAfterHeartbeats(desired, cutOffWorld));
+  return { worldIfDone, statesIfCutOff: [world, ...cutOffWorlds] };
 }
 
 /**
@@ -183,32 +194,58 @@ export function operationOutcomes(operation: Operation, desired: ClusterJson, wo
  * @param world right before the operation
  */
 export function recordOperationInRunProgress(progress: MutableRunProgress, operation: Operation, world: World): void {
-  const { hosts_prepared_for_reboot = [] } = progress;
-  // Mark the node as started by this run. Simulated rows have no real start time, so none is saved for comparison.
-  if (operation.kind === 'restart')
-    progress.started_nodes[nodeKey(operation.host, operation.service)] = { start_time: null };
-  if (operation.kind === 'activate' && operation.expected_digest !== null)
-    progress.redefined_nodes = [...(progress.redefined_nodes ?? []), nodeKey(operation.host, operation.service)];
-  if (operation.kind === 'planReboot' || operation.kind === 'endReboot')
-    progress.hosts_prepared_for_reboot = hosts_prepared_for_reboot;
-  if (operation.kind === 'stop') progress.has_stopped_node = true;
-  if (operation.kind === 'asideStorage' || operation.kind === 'forgetDisks')
-    progress.emptied_backends = new Set(progress.emptied_backends).add(nodeKey(operation.host, operation.service));
-  if (operation.kind === 'runCommand')
-    progress.hosts_prepared_for_reboot = [...hosts_prepared_for_reboot, operation.host];
-  if (operation.kind === 'writeRecovery' && operation.phase === null) progress.has_ended_recovery = true;
-  if (operation.kind === 'writeLoads') progress.load_record = operation.record;
-  if (operation.kind !== 'sql') return;
-  const { statement } = operation;
-  for (const { id, source } of 'jobs' in statement ? statement.jobs : []) {
+  if (operation.kind === 'sql') recordStatement(progress, operation.statement, world);
+  else recordMachineOperation(progress, operation);
+}
+
+function recordMachineOperation(progress: MutableRunProgress, operation: MachineOperation): void {
+  switch (operation.kind) {
+    case 'restart':
+      // Simulated rows have no real start time, so none is saved for comparison.
+      progress.started_nodes[nodeKey(operation.host, operation.service)] = { start_time: null };
+      break;
+    case 'activate':
+      if (operation.expected_digest !== null)
+        progress.redefined_nodes = [...(progress.redefined_nodes ?? []), nodeKey(operation.host, operation.service)];
+      break;
+    case 'planReboot':
+    case 'endReboot':
+      progress.hosts_prepared_for_reboot ??= [];
+      break;
+    case 'runCommand':
+      progress.hosts_prepared_for_reboot = [...(progress.hosts_prepared_for_reboot ?? []), operation.host];
+      break;
+    case 'stop':
+      progress.has_stopped_node = true;
+      break;
+    case 'asideStorage':
+    case 'forgetDisks':
+      progress.emptied_backends = new Set(progress.emptied_backends).add(nodeKey(operation.host, operation.service));
+      break;
+    case 'writeRecovery':
+      if (operation.phase === null) progress.has_ended_recovery = true;
+      break;
+    case 'writeLoads':
+      progress.load_record = operation.record;
+      break;
+    default:
+      break;
+  }
+}
+
+function recordStatement(progress: MutableRunProgress, statement: SqlStatement, world: World): void {
+  const jobs = 'jobs' in statement ? statement.jobs : [];
+  for (const { id, source } of jobs) {
     const tries = (progress.load_statements?.[id]?.tries ?? 0) + 1;
     progress.load_statements = { ...progress.load_statements, [id]: { tries, progress: source?.progress ?? '' } };
   }
+
   if (statement.kind === 'createImage')
     progress.images_before_checkpoint = {
       ...progress.images_before_checkpoint,
       [statement.phase]: statement.phase === 'before' ? metadataImagesByFrontend(world) : imagesShortOfJournal(world),
     };
+
   if (statement.kind === 'setSettings' && statement.is_first_trial)
     progress.tried_setting_assignments = [
       ...(progress.tried_setting_assignments ?? []),
@@ -220,36 +257,40 @@ export function recordOperationInRunProgress(progress: MutableRunProgress, opera
  * Returns the operations that stop this FE, changed so that no client is cut off: the FE finishes its queries, and a
  * leader hands over first. Only for an FE that stops alone, because the other FEs must serve its clients meanwhile.
  */
-export function withGracefulExit(v: ClusterView, node: FeNode, operations: readonly Operation[]): readonly Operation[] {
-  const leads = node.row?.role === 'LEADER';
-  if (
-    isDown(node) ||
-    !runsReleaseAtLeast(node, leads ? FIRST_RELEASE_BY_FEATURE.leaderDrains : FIRST_RELEASE_BY_FEATURE.followerDrains)
-  )
-    return operations;
+export function withGracefulExit(
+  view: ClusterView,
+  node: FeNode,
+  operations: readonly Operation[],
+): readonly Operation[] {
+  const { leaderDrains, followerDrains } = FIRST_RELEASE_BY_FEATURE;
+  const firstReleaseThatDrains = node.row?.role === 'LEADER' ? leaderDrains : followerDrains;
+  if (isDown(node) || !runsReleaseAtLeast(node, firstReleaseThatDrains)) return operations;
+
   return [
-    ...leaderTransferOperations(v, node),
-    ...operations.map(one => (stopsService(one) ? { ...one, graceful: true as const } : one)),
+    ...leaderTransferOperations(view, node),
+    ...operations.map(operation => (stopsService(operation) ? { ...operation, graceful: true as const } : operation)),
   ];
 }
 
 /** Returns the statement with which this FE hands its leadership over; [] if it does not lead, or cannot do that. */
-export function leaderTransferOperations(v: ClusterView, node: FeNode): readonly Operation[] {
+export function leaderTransferOperations(view: ClusterView, node: FeNode): readonly Operation[] {
   if (node.row?.role !== 'LEADER' || !runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader)) return [];
-  const next = v.frontends.find(canLead);
-  return next === undefined ? [] : [sqlOperationForNode(next, 'transferLeader')];
+
+  const successor = view.frontends.find(canLead);
+  return successor === undefined ? [] : [sqlOperationForNode(successor, 'transferLeader')];
 }
 
 /**
  * Returns the statement that certainly makes another FE the leader; [] if this FE does not lead, or none can follow it.
  * `TRANSFER LEADER` needs a new release, and a cluster that is not on object storage.
  */
-export function leaderReplacementOperations(v: ClusterView, node: FeNode): readonly Operation[] {
-  const next = v.frontends.find(one => canLead(one) && one.service.role === 'follower');
-  if (node.row?.role !== 'LEADER' || next === undefined) return [];
-  const hasSql =
-    v.desired.shared_data === undefined && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader);
-  return [sqlOperationForNode(next, hasSql ? 'transferLeader' : 'replaceLeader')];
+export function leaderReplacementOperations(view: ClusterView, node: FeNode): readonly Operation[] {
+  const successor = view.frontends.find(frontend => canLead(frontend) && frontend.service.role === 'follower');
+  if (node.row?.role !== 'LEADER' || successor === undefined) return [];
+
+  const canTransferBySql =
+    view.desired.shared_data === undefined && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader);
+  return [sqlOperationForNode(successor, canTransferBySql ? 'transferLeader' : 'replaceLeader')];
 }
 
 /**

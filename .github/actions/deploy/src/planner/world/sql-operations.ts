@@ -45,7 +45,7 @@ interface OnLoads {
 }
 
 /** Returns its argument. It only lets the type checker infer the fields of each kind of statement. */
-const kind = <Fields = unknown>(one: StatementKind<Fields>) => one;
+const kind = <Fields = unknown>(definition: StatementKind<Fields>) => definition;
 
 /**
  * Every statement that a plan may hold, besides those of `SQL_RECONCILERS_BY_ACTION`. All may be repeated, because a
@@ -91,7 +91,7 @@ const sqlOperations = {
    */
   moveBackend: kind<AboutNode & { readonly new_address: string }>({
     nameInErrors: 'registering the new address of the BE',
-    worldAfter: movedBackend,
+    worldAfter: withMovedBackend,
     statesIfCutOff: (world, { new_address, ...node }) => [
       updateBackendRow(world, node, { host: new_address, registered_host: `${IPV4_MAPPED_PREFIX}${new_address}` }),
     ],
@@ -134,7 +134,7 @@ const sqlOperations = {
     // The statement changes one FE after another. If one is down, it fails with the others changed (seen on real FEs).
     statesIfCutOff: (world, { switches }) => {
       const addresses = Object.keys(world.upgrade_overrides_by_fe);
-      return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
+      return addresses.slice(1).map((_, index) => withSwitches(world, addresses.slice(0, index + 1), switches));
     },
   }),
   /** Sets `checkpoint_only_on_leader` on all running FEs. The value of the FE that leads decides. */
@@ -159,13 +159,7 @@ const sqlOperations = {
   /** The leader has one FE write the metadata to an image file, and hands that to all FEs. */
   createImage: kind<{ readonly phase: MetadataCheckpointPhase }>({
     nameInErrors: 'writing the metadata as an image',
-    worldAfter: world =>
-      (world.cluster.known ? world.cluster.value.frontends : [])
-        .filter(row => row.alive)
-        .reduce(
-          (at, row) => updateMachine(at, row.host, machine => updateFeData(machine, fe => withNewImage(fe, world))),
-          withWriterOfNewImage(world),
-        ),
+    worldAfter: withImageOnLivingFrontends,
   }),
 };
 
@@ -199,17 +193,20 @@ export const sqlStatementDefinition = (statement: SqlStatement): StatementKind<S
  */
 function blacklistChange(
   nameInErrors: string,
-  entry: (id: string) => BlacklistEntry | null,
+  entryFor: (id: string) => BlacklistEntry | null,
 ): StatementKind<OnBlacklists> {
-  const changed = (world: World, node: AboutNode, frontends: readonly string[]): World => {
-    const row = world.cluster.known ? world.cluster.value.backends.find(one => isBackendAt(one, node)) : undefined;
-    return row === undefined ? world : withBlacklistEntry(world, frontends, row.id, entry(row.id));
+  const withChangedLists = (world: World, node: AboutNode, frontends: readonly string[]): World => {
+    const row = world.cluster.known
+      ? world.cluster.value.backends.find(backend => isBackendAt(backend, node))
+      : undefined;
+    return row === undefined ? world : withBlacklistEntry(world, frontends, row.id, entryFor(row.id));
   };
+
   return {
     nameInErrors,
-    worldAfter: (world, statement) => changed(world, statement, statement.frontends),
+    worldAfter: (world, statement) => withChangedLists(world, statement, statement.frontends),
     statesIfCutOff: (world, statement) =>
-      statement.frontends.length < 2 ? [] : [changed(world, statement, statement.frontends.slice(0, 1))],
+      statement.frontends.length < 2 ? [] : [withChangedLists(world, statement, statement.frontends.slice(0, 1))],
   };
 }
 
@@ -222,8 +219,8 @@ const withFrontend = (world: World, { host, port }: AboutNode, role: FrontendRow
 
 const withBackend = (world: World, added: BackendRow): World =>
   updateClusterRows(world, ({ backends }) => {
-    const isThere = backends.some(row => isBackendAt(row, { host: added.host, port: added.heartbeat_port }));
-    return isThere ? {} : { backends: [...backends, added] };
+    const isRegistered = backends.some(row => isBackendAt(row, { host: added.host, port: added.heartbeat_port }));
+    return isRegistered ? {} : { backends: [...backends, added] };
   });
 
 function withoutFrontend(world: World, { host }: AboutNode): World {
@@ -234,11 +231,11 @@ function withoutBackend(world: World, node: AboutNode): World {
   return updateClusterRows(world, rows => ({ backends: rows.backends.filter(row => !isBackendAt(row, node)) }));
 }
 
-function movedBackend(world: World, { new_address, ...node }: AboutNode & { readonly new_address: string }): World {
+function withMovedBackend(world: World, { new_address, ...node }: AboutNode & { readonly new_address: string }): World {
   return updateClusterRows(world, rows => ({
     backends: rows.backends.map(row => {
-      const { registered_host: _, ...others } = row;
-      return isBackendAt(row, node) ? { ...others, host: new_address } : row;
+      const { registered_host: _, ...rest } = row;
+      return isBackendAt(row, node) ? { ...rest, host: new_address } : row;
     }),
   }));
 }
@@ -260,6 +257,15 @@ function withImageSetting(world: World, value: boolean, count: number): World {
     ...world,
     leader_writes_images_by_fe: { ...world.leader_writes_images_by_fe, ...Object.fromEntries(changed) },
   };
+}
+
+function withImageOnLivingFrontends(world: World): World {
+  const frontends = world.cluster.known ? world.cluster.value.frontends : [];
+
+  let after = withWriterOfNewImage(world);
+  for (const { host } of frontends.filter(row => row.alive))
+    after = updateMachine(after, host, machine => updateFeData(machine, fe => withNewImage(fe, world)));
+  return after;
 }
 
 const withNewImage = (fe: FeData, { cluster }: World): FeData => ({

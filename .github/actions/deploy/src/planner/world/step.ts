@@ -99,8 +99,8 @@ export interface PostponedChange extends Refusal {
 export const asFailingPostponedChange = (problem: Refusal): PostponedChange => ({ ...problem, broken: true });
 
 /** Returns the postponed changes that make a run fail. */
-export const failuresAmongPostponedChanges = (waiting: readonly PostponedChange[] = []): Refusal[] =>
-  waiting.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
+export const failuresAmongPostponedChanges = (changes: readonly PostponedChange[] = []): Refusal[] =>
+  changes.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
 
 /** The planner's decision after one observation. */
 export type PlannerDecision =
@@ -151,12 +151,12 @@ export type PlannerDecision =
 /** Title of a step in plans, logs and reports: `restart starrocks-be on 10.0.0.11`. */
 export function stepTitle(step: Pick<Step, 'action' | 'host' | 'service'> & Partial<Pick<Step, 'operations'>>): string {
   const { action, host, service, operations = [] } = step;
-  const [title = TITLES[action]] = operations.flatMap(operation => otherTitle(action, operation) ?? []);
+  const [title = TITLES[action]] = operations.flatMap(operation => specialTitle(action, operation) ?? []);
   return title.replaceAll(/SERVICE|HOST/g, word => (word === 'HOST' ? (host ?? 'the cluster') : String(service)));
 }
 
 /** Returns the title of a step that does, by this operation, something else than most steps of its kind. */
-function otherTitle(action: StepAction, operation: Operation): string | null {
+function specialTitle(action: StepAction, operation: Operation): string | null {
   switch (operation.kind) {
     case 'writeSwitches':
       return action === 'note' && operation.switches === null

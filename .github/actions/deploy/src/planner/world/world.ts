@@ -99,7 +99,7 @@ export interface World {
   };
 }
 
-/** What a machine's files say about runs. */
+/** The records of runs in a machine's files. */
 export type RunNotes = Pick<ObservedMachine, 'open_runs' | 'lock' | 'last_deploy'>;
 
 /** A machine that is unknown only because of its Docker has still shown its `run_notes`. */
@@ -218,13 +218,15 @@ export const IN_MAINTENANCE = unknownWithReason('it is in maintenance');
 export type MachinesByAddress = ReadonlyMap<string, ObservedMachine>;
 
 export function reachedMachines(hosts: World['hosts']): MachinesByAddress {
-  const found = new Map<string, ObservedMachine>();
+  const machines = new Map<string, ObservedMachine>();
+
   // Object.entries would make a pair for each of hundreds of machines.
   for (const address in hosts) {
     const answer = hosts[address];
-    if (answer?.known === true) found.set(address, answer.value);
+    if (answer?.known === true) machines.set(address, answer.value);
   }
-  return found;
+
+  return machines;
 }
 
 /** Returns the answer of one machine; undefined if it gave none. */
@@ -250,7 +252,7 @@ export const isAtConnectionLimit = (world: Pick<World, 'node_answers'>, key: str
 /** Returns the container of the node with this `nodeKey`; undefined if its machine did not answer or has none. */
 export function findNodeContainer(hosts: World['hosts'], key: string): Container | undefined {
   const [address = '', service] = key.split('/');
-  return findReachedMachine(hosts, address)?.containers.find(one => one.service === service);
+  return findReachedMachine(hosts, address)?.containers.find(container => container.service === service);
 }
 
 /** Returns the location label for this host's BEs: '' to clear it, or null if cluster.yaml never set one. */
