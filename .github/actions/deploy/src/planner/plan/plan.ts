@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { withoutBlockedParts } from '../rules/blocked-parts.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/disks/lost-disks.ts';
 import { WAIT_FOR_LOADS } from '../rules/loads/loads.ts';
@@ -21,11 +21,15 @@ import {
 import { pendingDataMoves } from '../world/disks/data-moves.ts';
 import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
 import { firstRefusedOperation } from '../world/machines/machine-refusals.ts';
-import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import { isServing } from '../world/nodes/node-state.ts';
 import { allServicesOf } from '../world/nodes/placement.ts';
 import type { BackendRow } from '../world/nodes/status-rows.ts';
-import { type Operation, worldAfterOperation, worldAfterOperations } from '../world/operation.ts';
+import {
+  type Operation,
+  worldAfterMachineOperations,
+  worldAfterOperation,
+  worldAfterOperations,
+} from '../world/operation.ts';
 import type { Refusal } from '../world/refusal.ts';
 import {
   asFailingPostponedChange,
@@ -370,17 +374,13 @@ function hostsAfterWave(
   { desired, world }: ClusterView,
   hostsBefore: World['hosts'],
 ): World['hosts'] {
-  const hosts = { ...hostsBefore };
+  const operations = steps.flatMap(step => step.operations).filter(operation => operation.kind !== 'sql');
+  const hosts = { ...worldAfterMachineOperations(operations, desired, { ...world, hosts: hostsBefore }).hosts };
 
-  for (const { host, operations } of steps) {
-    const address = host ?? '';
-    for (const operation of operations) {
-      // Pass only this machine, because `worldAfterOperation` copies the record of all machines that it is given.
-      const worldOfMachine = { ...world, hosts: { [address]: hosts[address] as KnownOrUnknown<ObservedMachine> } };
-      const machine = worldAfterOperation(operation, desired, worldOfMachine).hosts[address];
-      if (machine?.known === true)
-        hosts[address] = knownValue(withHealthyContainers(machine.value, address, world.node_answers));
-    }
+  for (const address of steps.flatMap(({ host }) => host ?? [])) {
+    const machine = hosts[address];
+    if (machine?.known === true)
+      hosts[address] = knownValue(withHealthyContainers(machine.value, address, world.node_answers));
   }
 
   return hosts;

@@ -140,8 +140,11 @@ export function worldAfterOperations(
   return worldAfterHeartbeats(desired, worldAfterMachineOperations(pending, desired, worldNow));
 }
 
-/** A wave can have thousands of these operations. Each sees only its own machine, or it would copy the record of all. */
-function worldAfterMachineOperations(
+/**
+ * Returns the world right after these operations, without the cluster's reaction. A wave can have thousands of them, so
+ * each operation sees only its own machine: otherwise it would copy the record of all machines.
+ */
+export function worldAfterMachineOperations(
   operations: readonly MachineOperation[],
   desired: ClusterJson,
   world: World,
