@@ -1,9 +1,9 @@
 # Operations of a session with which a node leaves its data or its container behind. None deletes data. Each request brings
-# them along: see session.sh. A node's records are in its STATE_FOLDER, and again in a STATE_COPY beside its data.
+# them along: see session.sh. A node's records are in its `state_folder`, and again in a `state_copy` beside its data.
 
-# asideMetadata META STATE_COPY REASON
 do_asideMetadata() {
-  meta=$1 state_copy=$2 aside=$1.aside-$(date -u +%Y%m%dT%H%M%SZ)-$3
+  take_arguments meta state_copy reason
+  aside=$meta.aside-$(date -u +%Y%m%dT%H%M%SZ)-$reason
   check_stopped starrocks-fe 'the FE runs: its metadata is not touched'
   [ -e "$meta" ] || exit 0
   { mv -nT "$meta" "$aside" && [ ! -e "$meta" ] && mkdir -p "$meta"; } || die "$meta cannot be moved aside"
@@ -14,28 +14,27 @@ do_asideMetadata() {
   printf '%s\n' "$aside"
 }
 
-# asideStorage SERVICE STATE_FOLDER STATE_COPY FOLDER...: then forgets the membership
+# asideStorage FOLDER...: then forgets the membership
 do_asideStorage() {
-  service=$1 state_folder=$2 state_copy=$3
-  shift 3
+  take_arguments service state_folder state_copy
   check_stopped "$service" "$service runs: its data is not touched"
   for folder; do move_content_aside "$folder" || exit 1; done
   rm -f "$state_copy/member" "$state_folder/member" || die "$state_folder/member cannot be removed"
 }
 
-# removeContainer SERVICE SEEN_DIGEST: with its secrets
+# removeContainer: with its secrets
 do_removeContainer() {
-  state=$(state_of "$1") || die "$state"
-  [ "$state" != running ] || die "$1 runs: it is not removed"
-  [ "$state" = none ] || { check_seen "$1" "$2" && docker rm "$1"; } || exit
-  rm -f "$dir/state/${1#starrocks-}/secrets"
+  take_arguments service seen_digest
+  state=$(state_of "$service") || die "$state"
+  [ "$state" != running ] || die "$service runs: it is not removed"
+  [ "$state" = none ] || { check_seen "$service" "$seen_digest" && docker rm "$service"; } || exit
+  rm -f "$dir/state/${service#starrocks-}/secrets"
 }
 
-# retire MARKER STATE_FOLDER STATE_COPY FOLDER...: writes beside each folder who left it and when. Forgets the membership, so
-# that a new BE may start here with empty storage.
+# retire FOLDER...: writes beside each folder who left it and when. Forgets the membership, so that a new BE may start here
+# with empty storage.
 do_retire() {
-  marker=$1 state_folder=$2 state_copy=$3
-  shift 3
+  take_arguments marker state_folder state_copy
   rm -f "$state_folder/member" "$state_copy/member" "$state_folder/draining" || die "$state_folder/member cannot be removed"
   for folder; do
     [ -e "$folder" ] || continue
@@ -43,10 +42,10 @@ do_retire() {
   done
 }
 
-# forgetDisks SERVICE STATE_FOLDER STATE_COPY [NAME_IN_CONTAINER FOLDER]...: takes these storage folders out of the membership
+# forgetDisks [NAME_IN_CONTAINER FOLDER]...: takes these storage folders out of the membership
 do_forgetDisks() {
-  service=$1 state_folder=$2 state_copy=$3 names=' '
-  shift 3
+  take_arguments service state_folder state_copy
+  names=' '
   check_stopped "$service" "$service runs: its disks are not forgotten"
   while [ $# -gt 0 ]; do
     [ ! -s "$2/cluster_id" ] || die "$2 has data again: deploy once more"

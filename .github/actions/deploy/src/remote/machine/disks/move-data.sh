@@ -9,10 +9,10 @@
 # lists in a folder WORK. After some seconds, a request prints `more PERCENT GIGABYTES` and ends, and the next one goes on
 # from there. So a machine is soon free again if its run dies.
 
-# copyData SERVICE SECONDS TABLETS [FROM TO]...: copies the data while the service runs, until little is missing
+# copyData [FROM TO]...: copies the data while the service runs, until little is missing
 do_copyData() {
-  service=$1 deadline=$(($(date +%s) + $2)) tablets=$3 work=$tmp/copy.$1
-  shift 3
+  take_arguments service seconds tablets
+  deadline=$(($(date +%s) + seconds)) work=$tmp/copy.$service
   [ -d "$work" ] || plan_pass "$work" "$service" early "$@" || give_up_move "$work"
   copy_lists "$work" "$service" early "$deadline" '' || give_up_move "$work"
   exit_if_lists_remain "$work"
@@ -20,11 +20,10 @@ do_copyData() {
   rm -r "$work"
 }
 
-# moveData SERVICE SECONDS SEEN_DIGEST EXIT_SECONDS DOWN_SECONDS [FROM TO]...: stops the service, copies the rest, and
-# compares all
+# moveData [FROM TO]...: stops the service, copies the rest, and compares all
 do_moveData() {
-  service=$1 seconds=$2 seen_digest=$3 exit_seconds=$4 down_seconds=$5 work=$tmp/copy.$1
-  shift 5
+  take_arguments service seconds seen_digest exit_seconds down_seconds
+  work=$tmp/copy.$service
   state=$(state_of "$service") || die "$state"
   if [ "$state" = running ]; then
     check_seen "$service" "$seen_digest"
@@ -40,10 +39,10 @@ do_moveData() {
   rm -r "$work"
 }
 
-# leaveData SERVICE [COPY]...: gives the old folders another name, now that the service works with these copies
+# leaveData COPY...: gives the old folders another name, now that the service works with these copies
 do_leaveData() {
-  mounts=$(mounts_of "$1") || die "$mounts"
-  shift
+  take_arguments service
+  mounts=$(mounts_of "$service") || die "$mounts"
   for copy; do
     [ -e "$copy/$copy_note" ] || continue
     from=$(noted "$copy" from) aside=$(noted "$copy" aside)
@@ -55,10 +54,10 @@ do_leaveData() {
   done
 }
 
-# copyMetadata META RELEASE SEEN_DIGEST EXIT_SECONDS: stops the FE and copies its metadata, once for each state of it. The FE
-# runs on if there is no room or the copy fails. Copies are never deleted.
+# copyMetadata: stops the FE and copies its metadata, once for each state of it. The FE runs on if there is no room or the
+# copy fails. Copies are never deleted.
 do_copyMetadata() {
-  meta=$1 release=$2 seen_digest=$3 exit_seconds=$4
+  take_arguments meta release seen_digest exit_seconds
   [ -d "$meta" ] || die "$meta is not there"
   state=$(state_of starrocks-fe) || die "$state"
   check_room_for_metadata "$meta"

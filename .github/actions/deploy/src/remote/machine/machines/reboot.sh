@@ -26,15 +26,16 @@ do_awaitInhibitors() {
   done
 }
 
-# runCommand SECONDS COMMAND: what it leaves running must not hold the lock
+# runCommand: a process that the command leaves running must not hold the lock
 do_runCommand() {
+  take_arguments command seconds
   # A person's command may name files in the login's folder.
   # shellcheck disable=SC2154
   cd "$login_folder" 2>/dev/null || :
-  timeout "$1" sh -c "$2" >"$tmp/printed" 2>&1 9>&-
+  timeout "$seconds" sh -c "$command" >"$tmp/printed" 2>&1 9>&-
   code=$?
   tail -n 100 "$tmp/printed"
-  [ "$code" != 124 ] || echo "It did not end within $1 s."
+  [ "$code" != 124 ] || echo "It did not end within $seconds s."
   exit "$code"
 }
 

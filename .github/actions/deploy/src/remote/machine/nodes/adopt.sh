@@ -1,9 +1,8 @@
 # Operations of a session on containers that a person has made. Each request brings them along: see session.sh.
 
-# adopt SERVICE SEEN_ID DIGEST UPLOAD MARKER PATH...: takes over a container without a restart
+# adopt PATH...: takes over a container without a restart
 do_adopt() {
-  service=$1 seen_id=$2 digest=$3 upload=$4 marker=$5
-  shift 5
+  take_arguments service seen_id digest upload marker
   id=$(inspect "$service" '{{.Id}}') || die "$id"
   [ "$id" = "$seen_id" ] || die "E_SWAP it is the container $id, and $seen_id was seen"
   adopted=$(adopted_mounts "$service") || die "$adopted"
@@ -12,18 +11,17 @@ do_adopt() {
   set_record adopted "$service" "$id" "$digest" || die "$dir/state/adopted cannot be written"
 }
 
-# restoreFile SERVICE SEEN_DIGEST PATH PATH_IN_CONTAINER CHECKSUM UMASK SUBSTITUTE: takes our file with this checksum away
-# from under an adopted container
+# restoreFile: takes our file with this checksum away from under an adopted container
 do_restoreFile() {
-  service=$1 seen_digest=$2 path=$3 inside=$4 checksum=$5 mask=$6 substitute=$7
+  take_arguments service seen_digest path container_path checksum umask substitute
   check_seen "$service" "$seen_digest"
   [ "$(sha256sum <"$dir/$path")" = "$checksum  -" ] || exit 0
-  if ! read_own_file "$service" "$inside" "$path" "$tmp/own"; then
+  if ! read_own_file "$service" "$container_path" "$path" "$tmp/own"; then
     [ -n "$substitute" ] || die "$service no longer has its own $path: stop that container, so that the next deploy replaces it"
     printf %s "$substitute" >"$tmp/own" || die "$tmp/own cannot be written"
   fi
   hold_file "$path"
-  replace_held_file "$path" "$tmp/own" "$mask" || die "$dir/$path cannot be written"
+  replace_held_file "$path" "$tmp/own" "$umask" || die "$dir/$path cannot be written"
 }
 
 # read_own_file SERVICE PATH_IN_CONTAINER PATH FILE: a container still sees its own file if it mounts it alone, and has run

@@ -1,11 +1,10 @@
 # Operations of a session that change containers. session.sh has the rest of the script, and its conventions.
 # A STATE is what state_of prints. MOUNTS are lines `<path in the container> <path on the machine>`.
 
-# activate SERVICE SEEN_DIGEST NEW_DIGEST UPLOAD MARKER DATA_MOUNTS EXIT_SECONDS MEMORY_NODES FOLDERS PATH... < secrets
+# activate PATH... < secrets
 # Replaces the container that the plan saw, and no other. All checks come before the first change.
 do_activate() {
-  service=$1 seen_digest=$2 new_digest=$3 upload=$4 marker=$5 mounts=$6 exit_seconds=$7 memory_nodes=$8 folders=$9
-  shift 9
+  take_arguments service seen_digest new_digest upload marker mounts exit_seconds memory_nodes folders
   state=$(state_of "$service") || die "$state"
   old_digest=$(replaceable_digest "$service" "$state" "$seen_digest" "$new_digest") || die "$old_digest"
   dropped_storage=$(check_data_folders "$service" "$state" "$mounts") || die "$dropped_storage"
@@ -26,44 +25,48 @@ do_activate() {
   remove_unused_secrets
 }
 
-# stop SERVICE SEEN_DIGEST EXIT_SECONDS
 do_stop() {
-  state=$(state_of "$1") || die "$state"
+  take_arguments service seen_digest exit_seconds
+  state=$(state_of "$service") || die "$state"
   [ "$state" = running ] || exit 0
-  check_seen "$1" "$2"
+  check_seen "$service" "$seen_digest"
   end_past_reboot 2>/dev/null
-  stop_container "$1" "$3"
+  stop_container "$service" "$exit_seconds"
 }
 
-# restart SERVICE SEEN_DIGEST EXIT_SECONDS < secrets
+# restart < secrets
 do_restart() {
-  state=$(state_of "$1") || die "$state"
-  [ "$state" != none ] || die "E_SWAP the container $1 is gone"
-  check_seen "$1" "$2"
-  keep_secrets "$1"
-  if exits_by_itself "$state" "$3"; then
-    stop_container "$1" "$3" && docker start "$1"
+  take_arguments service seen_digest exit_seconds
+  state=$(state_of "$service") || die "$state"
+  [ "$state" != none ] || die "E_SWAP the container $service is gone"
+  check_seen "$service" "$seen_digest"
+  keep_secrets "$service"
+  if exits_by_itself "$state" "$exit_seconds"; then
+    stop_container "$service" "$exit_seconds" && docker start "$service"
   else
-    docker restart "$1"
+    docker restart "$service"
   fi || exit
-  note_mounted_files "$1"
+  note_mounted_files "$service"
 }
 
-# pull IMAGE SECONDS < settings of docker with a login, or nothing
+# pull < settings of docker with a login, or nothing
 do_pull() {
-  docker image inspect "$1" >/dev/null 2>&1 && exit 0
+  take_arguments image seconds
+  docker image inspect "$image" >/dev/null 2>&1 && exit 0
   # Only this user may read $tmp.
   has_login=''
   if [ -s "$payload" ]; then mkdir "$tmp/login" && cp "$payload" "$tmp/login/config.json" && has_login=yes; fi
-  timeout "$2" docker ${has_login:+--config "$tmp/login"} pull --quiet "$1"
+  timeout "$seconds" docker ${has_login:+--config "$tmp/login"} pull --quiet "$image"
   code=$?
   rm -rf "$tmp/login"
-  [ "$code" != 124 ] || echo "E_PULL_SLOW $1 did not arrive within $2 s"
+  [ "$code" != 124 ] || echo "E_PULL_SLOW $image did not arrive within $seconds s"
   exit "$code"
 }
 
-# logs SERVICE LINES
-do_logs() { docker logs --tail "$2" "$1"; }
+do_logs() {
+  take_arguments service lines
+  docker logs --tail "$lines" "$service"
+}
 
 do_endReboot() { write "$dir/state/reboot" "done $(date +%s)" || die "$dir/state/reboot cannot be written"; }
 

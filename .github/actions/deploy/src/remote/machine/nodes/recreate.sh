@@ -1,9 +1,8 @@
 # Creates a lost container again from the files that are in place. Each request brings this along: see session.sh.
 
-# recreate SERVICE MEMORY_NODES PATH...: replaces no container, and starts none. `restart` then checks the digest of this one.
+# recreate PATH...: replaces no container, and starts none. `restart` then checks the digest of this one.
 do_recreate() {
-  service=$1 memory_nodes=$2
-  shift 2
+  take_arguments service memory_nodes
   state=$(state_of "$service") || die "$state"
   [ "$state" = none ] || exit 0
 

@@ -1,13 +1,14 @@
 # The operation of a session that asks an image for its release. Each request brings it along: see session.sh.
 
-# askRelease IMAGE KIND: adds the line `<image id> <version>` to state/image-versions. IMAGE is a reference or an id, and
-# KIND is fe or be. The version is empty for an image that prints none.
+# askRelease: adds the line `<image id> <version>` to state/image-versions. `image` is a reference or an id, and `kind` is
+# fe or be. The version is empty for an image that prints none.
 do_askRelease() {
-  if image_id=$(docker image inspect --format '{{.Id}}' "$1" 2>"$tmp/complaint"); then
-    version=$(version_in_image "$image_id" "$2") || die "$version"
+  take_arguments image kind
+  if image_id=$(docker image inspect --format '{{.Id}}' "$image" 2>"$tmp/complaint"); then
+    version=$(version_in_image "$image_id" "$kind") || die "$version"
   else
     # A container can outlive its image.
-    case $1:$(cat "$tmp/complaint") in sha256:*[Nn]'o such image'*) image_id=$1 version='' ;; *) die "$(cat "$tmp/complaint")" ;; esac
+    case $image:$(cat "$tmp/complaint") in sha256:*[Nn]'o such image'*) image_id=$image version='' ;; *) die "$(cat "$tmp/complaint")" ;; esac
   fi
   { cat "$dir/state/image-versions" 2>/dev/null || echo 'format 1'; printf '%s %s\n' "$image_id" "$version"; } | put "$dir/state/image-versions" ||
     die "$dir/state/image-versions cannot be written"

@@ -1,9 +1,8 @@
 # Operations of a session that leave notes in state/ for later runs. Each request brings them along: see session.sh.
 
-# writeState COPIES PEER...: writes the list of FEs into every copy (one folder a line)
+# writeState PEER...: writes the list of FEs into state/ and into `copies`, which has one folder a line
 do_writeState() {
-  copies=$1
-  shift
+  take_arguments copies
   { [ $# -eq 0 ] || printf '%s\n' "$@"; } >"$tmp/peers" || die "$tmp/peers cannot be written"
   close_new_deploy_dir
   printf '%s\n' "$dir/state/fe" "$copies" | while read -r folder; do
@@ -33,27 +32,29 @@ do_writeImageGuard() {
   fi
 }
 
-# writeNewestRelease META LINE...: the record is a part of the metadata, so an older copy does not have it
+# writeNewestRelease LINE...: the record is a part of the metadata, so an older copy does not have it
 do_writeNewestRelease() {
-  file=$1/image/starrocks-ha.release
-  [ -s "$1/image/ROLE" ] || die "$1 holds no metadata"
-  shift
+  take_arguments meta
+  file=$meta/image/starrocks-ha.release
+  [ -s "$meta/image/ROLE" ] || die "$meta holds no metadata"
   printf '%s\n' "$@" | put "$file" || die "$file cannot be written"
 }
 
-# writeDrain STATE [TABLETS]: without a number, removes the file
+# writeDrain: if `tablets` is empty, removes the file
 do_writeDrain() {
-  if [ $# -eq 1 ]; then
-    rm -f "$1/draining" || die "$1/draining cannot be removed"
+  take_arguments state_folder tablets
+  file=$state_folder/draining
+  if [ -z "$tablets" ]; then
+    rm -f "$file" || die "$file cannot be removed"
   else
-    printf '%s %s\n' "$2" "$(date +%s)" | put "$1/draining" || die "$1/draining cannot be written"
+    printf '%s %s\n' "$tablets" "$(date +%s)" | put "$file" || die "$file cannot be written"
   fi
 }
 
-# writeBlacklisted STATE [FE...]: without an FE, removes the file
+# writeBlacklisted [FE...]: without an FE, removes the file
 do_writeBlacklisted() {
-  file=$1/blacklisted
-  shift
+  take_arguments state_folder
+  file=$state_folder/blacklisted
   if [ $# -eq 0 ]; then
     rm -f "$file" || die "$file cannot be removed"
   else
@@ -61,20 +62,21 @@ do_writeBlacklisted() {
   fi
 }
 
-# writeRecovery META COPY [PHASE]: without a phase, removes the file. fe-entrypoint.sh obeys it.
+# writeRecovery: if `phase` is empty, removes the file. fe-entrypoint.sh obeys it.
 do_writeRecovery() {
-  file=$1/image/starrocks-ha.recovery
-  [ -s "$1/image/ROLE" ] || die "$1 holds no metadata"
-  if [ $# -eq 2 ]; then
+  take_arguments meta state_copy phase
+  file=$meta/image/starrocks-ha.recovery
+  [ -s "$meta/image/ROLE" ] || die "$meta holds no metadata"
+  if [ -z "$phase" ]; then
     rm -f "$file" || die "$file cannot be removed"
   else
-    printf '%s\n' "$3" | put "$file" || die "$file cannot be written"
+    printf '%s\n' "$phase" | put "$file" || die "$file cannot be written"
   fi
   # An older copy may be all that is left. The recovery compares it with the BEs, so it may start.
-  [ "${3-}" != reset ] || rm -f "$dir/state/fe/starrocks-ha.stamp"
+  [ "$phase" != reset ] || rm -f "$dir/state/fe/starrocks-ha.stamp"
   # The FE is the only member now.
-  rm -f "$dir/state/fe/peers" "$2/peers" || die "$2/peers cannot be removed"
-  sync -f "$1/image"
+  rm -f "$dir/state/fe/peers" "$state_copy/peers" || die "$state_copy/peers cannot be removed"
+  sync -f "$meta/image"
 }
 
 # writeUncompared [ENDPOINT...]: without an endpoint, removes the file
@@ -87,17 +89,16 @@ do_writeUncompared() {
   fi
 }
 
-# claimFolders SERVICE STATE FOLDER...: gives a running BE the id that be-entrypoint.sh writes at a start. STATE comes last,
+# claimFolders FOLDER...: gives a running BE the id that be-entrypoint.sh writes at a start. `state_folder` comes last,
 # so that it never has an id that the folders lack.
 do_claimFolders() {
-  [ "$(state_of "$1")" = running ] || die "$1 does not run: its folders are not marked"
-  state=$2
-  shift 2
+  take_arguments service state_folder
+  [ "$(state_of "$service")" = running ] || die "$service does not run: its folders are not marked"
   id=$(for folder; do head -n 1 "$folder/starrocks-ha.owner" 2>/dev/null; done | sed '/./!d' | sort -u)
   case $id in *"$line_end"*) die "$* hold the data of several BEs" ;; esac
   [ -n "$id" ] || read -r id </proc/sys/kernel/random/uuid || die 'the kernel gives no random id'
   for folder; do [ -s "$folder/cluster_id" ] || die "$folder holds no data"; done
-  for folder in "$@" "$state"; do
+  for folder in "$@" "$state_folder"; do
     { write "$folder/starrocks-ha.owner" "$id" && sync -f "$folder"; } || die "$folder/starrocks-ha.owner cannot be written"
   done
 }

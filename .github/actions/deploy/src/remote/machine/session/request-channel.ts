@@ -2,10 +2,13 @@ import type { Duplex, Readable } from 'node:stream';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import { connectionLostError } from '../../ssh/connection.ts';
 
+/** The arguments of a request by name. At most one of them is a list, because a shell function has only one "$@". */
+export type RequestArguments = Readonly<Record<string, string | number | readonly string[]>>;
+
 /** A request to session.sh: an operation with its arguments and its standard input. */
 export interface SessionRequest {
   readonly operationName: string;
-  readonly args: readonly string[];
+  readonly args?: RequestArguments;
   readonly payload?: Buffer;
 }
 
@@ -28,9 +31,10 @@ const HEADER_BYTES = 2048;
 const ANSWER_HEADER_BYTES = 64;
 const NEWLINE = 10;
 
-function frame({ operationName, args, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
-  if (args.some(word => word.includes('\0'))) throw new Error('NUL cannot be part of a request');
-  const block = args.map(word => `${escaped(word)}\n`).join('');
+function frame({ operationName, args = {}, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
+  const block = Object.entries(args)
+    .map(([name, value]) => argumentLines(name, value))
+    .join('');
   const first = `${operationName} ${block.length} ${payload.length}\n`;
   const fits = first.length + block.length < HEADER_BYTES;
   const header = `${first}${fits ? block : ''}`.padEnd(HEADER_BYTES - 1);
@@ -38,14 +42,22 @@ function frame({ operationName, args, payload = Buffer.alloc(0) }: SessionReques
   return Buffer.concat([Buffer.from(`${header}.${fits ? '' : block}`), payload]);
 }
 
+function argumentLines(name: string, value: RequestArguments[string]): string {
+  if (typeof value === 'object') return value.map(item => `${name}+=${escapeValue(item)}\n`).join('');
+  return `${name}=${escapeValue(String(value))}\n`;
+}
+
 /**
  * Escapes a request's argument so that the shell on the machine can decode it with its built-in `printf %b`. Starting a
  * decoder program for each argument would be too slow.
  */
-const escaped = (word: string): string =>
-  word.replace(/[^\w./:@=+-]/gu, character =>
+function escapeValue(value: string): string {
+  if (value.includes('\0')) throw new Error('NUL cannot be part of a request');
+
+  return value.replace(/[^\w./:@=+-]/gu, character =>
     [...Buffer.from(character)].map(byte => `\\0${byte.toString(8).padStart(3, '0')}`).join(''),
   );
+}
 
 interface PendingRequest {
   readonly resolve: (answer: SessionResponse) => void;
@@ -122,7 +134,7 @@ export class ShellRequestChannel {
   async isAlive(limitSeconds: number): Promise<boolean> {
     if (Date.now() - this.#lastPingAtMs > PAUSE_MS) this.#ping();
     if (this.#wasPaused) {
-      await nullOnDeployError(this.ask({ operationName: 'observe', args: [] }, 'its lock was checked', limitSeconds));
+      await nullOnDeployError(this.ask({ operationName: 'observe' }, 'its lock was checked', limitSeconds));
       this.#wasPaused = false;
     }
     return !this.#isClosed && !this.#stream.readableEnded;
@@ -131,13 +143,13 @@ export class ShellRequestChannel {
   #ping(): void {
     this.#wasPaused ||= Date.now() - this.#lastPingAtMs > PAUSE_MS;
     this.#lastPingAtMs = Date.now();
-    this.send({ operationName: 'ping', args: [] });
+    this.send({ operationName: 'ping' });
   }
 
   /** Tells the shell to end after the requests that it already has. */
   release(): void {
     clearInterval(this.#pingTimer);
-    if (!this.#isClosed && !this.#stream.writableEnded) this.#stream.end(frame({ operationName: 'release', args: [] }));
+    if (!this.#isClosed && !this.#stream.writableEnded) this.#stream.end(frame({ operationName: 'release' }));
   }
 
   async close(): Promise<void> {

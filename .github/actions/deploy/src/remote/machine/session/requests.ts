@@ -27,7 +27,7 @@ import { imageGuardLines, newestReleaseLines } from '../releases/release-records
 import liveScript from '../settings/live.sh';
 import { NodeSecrets, type SecretsFile } from '../settings/node-secrets.ts';
 import notesScript from './notes.sh';
-import type { SessionRequest } from './request-channel.ts';
+import type { RequestArguments, SessionRequest } from './request-channel.ts';
 
 /** An operation that the shell on a machine (session.sh) carries out while the run holds that machine's lock. */
 export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
@@ -54,7 +54,7 @@ const GRACEFUL_EXIT_SECONDS = 90;
  * How many seconds a machine copies data for one request; the next request continues the copy. Short requests let the
  * machine stop soon if the run dies.
  */
-const SLICE_SECONDS = '20';
+const SLICE_SECONDS = 20;
 
 /** Whether the operation is a step in moving a node's data to another folder. Such a step may take many requests. */
 export const isDataMoveOperation = ({ kind }: SessionOperation): boolean =>
@@ -67,7 +67,7 @@ export const isDataMoveOperation = ({ kind }: SessionOperation): boolean =>
 const downSeconds = ({ be_awaited_seconds: awaited = DEFAULT_BE_DOWN_TOLERANCE_SECONDS }: ClusterJson): number =>
   Math.round(awaited * 0.7);
 
-const pairsOf = (folders: readonly DataMove[]): string[] =>
+const fromToPairs = (folders: readonly DataMove[]): string[] =>
   folders.flatMap(({ oldFolder, newFolder }) => [oldFolder, newFolder]);
 
 /**
@@ -77,164 +77,213 @@ const pairsOf = (folders: readonly DataMove[]): string[] =>
 export const gracefulExitSeconds = (operation: SessionOperation): number =>
   stopsService(operation) && operation.graceful ? GRACEFUL_EXIT_SECONDS : 0;
 
-type Words<Kind> = (
+type ArgumentBuilder<Kind> = (
   operation: Extract<SessionOperation, { readonly kind: Kind }>,
   host: CompiledHost,
-  deployed: SessionRequestContext,
-) => readonly string[];
+  context: SessionRequestContext,
+) => RequestArguments;
 
 /**
  * For each kind of operation, builds the arguments of the shell function `do_KIND` that carries it out on the machine.
+ * That function reads each text into a variable of the same name, and gets the items of the list as "$@".
  */
-const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
-  stage: (_, { digest, files }) => [digest, files.map(file => `${file.sha256}  ${file.path}\n`).join('')],
-  pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
-  askRelease: ({ image, node_kind }) => [image, node_kind],
-  activate: (operation, host, deployed) => [
-    operation.service,
-    operation.expected_digest ?? '',
-    operation.digest,
-    host.digest,
-    deployMarkerText(deployed),
-    dataMounts(host, operation.service).join('\n'),
-    String(gracefulExitSeconds(operation)),
-    nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
-    filledFolders(host, operation.service).join('\n'),
-    ...pathsOf(host, operation.service),
-  ],
-  refresh: ({ only_paths }, host, deployed) => [
-    host.digest,
-    deployMarkerText(deployed),
-    ...(only_paths ?? host.files.map(file => file.path)),
-  ],
-  writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
-  writeSwitches: ({ switches, unhealthy_tablets_before, reads_newer_journal }) => [
-    ...(switches === null ? [] : UPGRADE_SETTING_NAMES.map(key => `${key} ${switches[key]}`)),
-    ...(unhealthy_tablets_before === null ? [] : [`unhealthy ${unhealthy_tablets_before}`]),
-    ...(reads_newer_journal ? ['reads_newer true'] : []),
-  ],
-  writeImageGuard: ({ guard }) => (guard === null ? [] : imageGuardLines(guard)),
-  writeNewestRelease: ({ release }, host) => [feFolderOnHost(host, 'meta'), ...newestReleaseLines(release)],
-  writeDrain: ({ service, tablet_count }, host) => [
-    serviceStateFolder(host, service),
-    ...(tablet_count === null ? [] : [String(tablet_count)]),
-  ],
-  writeBlacklisted: ({ service, frontends }, host) => [serviceStateFolder(host, service), ...frontends],
-  copyMetadata: (operation, host) => [
-    feFolderOnHost(host, 'meta'),
-    operation.release,
-    operation.expected_digest,
-    String(gracefulExitSeconds(operation)),
-  ],
-  writeRecovery: ({ phase }, host) => [
-    feFolderOnHost(host, 'meta'),
-    feFolderOnHost(host, 'state-copy'),
-    ...(phase === null ? [] : [phase]),
-  ],
-  claimFolders: ({ service, folders }, host) => [service, serviceStateFolder(host, service), ...folders],
-  writeLoads: () => [],
-  writeUncompared: ({ endpoints }) => [...endpoints],
-  asideMetadata: ({ reason }, host) => [
-    feFolderOnHost(host, 'meta'),
-    feFolderOnHost(host, 'state-copy'),
-    reason.replace(/[^A-Za-z0-9]+/g, '-').slice(0, 60),
-  ],
-  adopt: ({ service, container_id, digest }, host, deployed) => [
+const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: ArgumentBuilder<Kind> } = {
+  stage: (_, { digest, files }) => ({
+    upload: digest,
+    checksums: files.map(file => `${file.sha256}  ${file.path}\n`).join(''),
+  }),
+  pull: ({ image }, _, { cluster }) => ({ image, seconds: cluster.timeouts.pull }),
+  askRelease: ({ image, node_kind }) => ({ image, kind: node_kind }),
+  activate: (operation, host, context) => ({
+    service: operation.service,
+    seen_digest: operation.expected_digest ?? '',
+    new_digest: operation.digest,
+    upload: host.digest,
+    marker: deployMarkerText(context),
+    mounts: dataMountLines(host, operation.service).join('\n'),
+    exit_seconds: gracefulExitSeconds(operation),
+    memory_nodes: nodeServiceNamed(host, operation.service)?.memory_nodes ?? '',
+    folders: filledFolderLines(host, operation.service).join('\n'),
+    paths: installedPaths(host, operation.service),
+  }),
+  refresh: ({ only_paths }, host, context) => ({
+    upload: host.digest,
+    marker: deployMarkerText(context),
+    paths: only_paths ?? host.files.map(file => file.path),
+  }),
+  writeState: ({ peers }, host) => ({ copies: peerListCopies(host).join('\n'), peers }),
+  writeSwitches: ({ switches, unhealthy_tablets_before, reads_newer_journal }) => ({
+    lines: [
+      ...(switches === null ? [] : UPGRADE_SETTING_NAMES.map(key => `${key} ${switches[key]}`)),
+      ...(unhealthy_tablets_before === null ? [] : [`unhealthy ${unhealthy_tablets_before}`]),
+      ...(reads_newer_journal ? ['reads_newer true'] : []),
+    ],
+  }),
+  writeImageGuard: ({ guard }) => ({ lines: guard === null ? [] : imageGuardLines(guard) }),
+  writeNewestRelease: ({ release }, host) => ({
+    meta: feFolderOnHost(host, 'meta'),
+    lines: newestReleaseLines(release),
+  }),
+  writeDrain: ({ service, tablet_count }, host) => ({
+    state_folder: serviceStateFolder(host, service),
+    tablets: tablet_count ?? '',
+  }),
+  writeBlacklisted: ({ service, frontends }, host) => ({ state_folder: serviceStateFolder(host, service), frontends }),
+  copyMetadata: (operation, host) => ({
+    meta: feFolderOnHost(host, 'meta'),
+    release: operation.release,
+    seen_digest: operation.expected_digest,
+    exit_seconds: gracefulExitSeconds(operation),
+  }),
+  writeRecovery: ({ phase }, host) => ({
+    meta: feFolderOnHost(host, 'meta'),
+    state_copy: feFolderOnHost(host, 'state-copy'),
+    phase: phase ?? '',
+  }),
+  claimFolders: ({ service, folders }, host) => ({ service, state_folder: serviceStateFolder(host, service), folders }),
+  writeLoads: () => ({}),
+  writeUncompared: ({ endpoints }) => ({ endpoints }),
+  asideMetadata: ({ reason }, host) => ({
+    meta: feFolderOnHost(host, 'meta'),
+    state_copy: feFolderOnHost(host, 'state-copy'),
+    reason: reason.replace(/[^A-Za-z0-9]+/g, '-').slice(0, 60),
+  }),
+  adopt: ({ service, container_id, digest }, host, context) => ({
     service,
-    container_id,
+    seen_id: container_id,
     digest,
-    host.digest,
-    deployMarkerText(deployed),
-    ...pathsOf(host, service),
-  ],
-  restoreFile: ({ service, expected_digest, file }, host, deployed) => [
+    upload: host.digest,
+    marker: deployMarkerText(context),
+    paths: installedPaths(host, service),
+  }),
+  restoreFile: ({ service, expected_digest, file }, host, context) => ({
     service,
-    expected_digest,
-    file.path,
-    file.container_path,
-    file.sha256,
-    file.is_read_by_root ? '077' : '022',
-    withSecrets(file.substitute ?? '', service, secretValuesOf(service, host, deployed)),
-  ],
-  announce: ({ service, expected_digest, started_at, setting_names }) => [
+    seen_digest: expected_digest,
+    path: file.path,
+    container_path: file.container_path,
+    checksum: file.sha256,
+    umask: file.is_read_by_root ? '077' : '022',
+    substitute: withSecrets(file.substitute ?? '', service, secretValuesOf(service, host, context)),
+  }),
+  announce: ({ service, expected_digest, started_at, setting_names }) => ({
     service,
-    expected_digest,
-    started_at,
-    setting_names.join(),
-  ],
-  settle: ({ service, expected_digest, started_at, digest, conf_path }, host, deployed) => [
+    seen_digest: expected_digest,
+    seen_start: started_at,
+    settings: setting_names.join(),
+  }),
+  settle: ({ service, expected_digest, started_at, digest, conf_path }, host, context) => ({
     service,
-    expected_digest,
-    started_at,
-    digest,
-    host.digest,
-    deployMarkerText(deployed),
-    conf_path,
-  ],
-  decline: ({ service, expected_digest, digest }) => [service, expected_digest, digest],
-  limitMemory: ({ service, expected_digest, digest, bytes }, _, deployed) => [
+    seen_digest: expected_digest,
+    seen_start: started_at,
+    new_digest: digest,
+    upload: host.digest,
+    marker: deployMarkerText(context),
+    conf: conf_path,
+  }),
+  decline: ({ service, expected_digest, digest }) => ({ service, seen_digest: expected_digest, new_digest: digest }),
+  limitMemory: ({ service, expected_digest, digest, bytes }, _, context) => ({
     service,
-    expected_digest,
-    digest,
-    String(bytes),
-    deployMarkerText(deployed),
-  ],
-  restart: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
-  stop: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
-  recreate: ({ service }, host) => [
+    seen_digest: expected_digest,
+    new_digest: digest,
+    bytes,
+    marker: deployMarkerText(context),
+  }),
+  restart: operation => ({
+    service: operation.service,
+    seen_digest: operation.expected_digest,
+    exit_seconds: gracefulExitSeconds(operation),
+  }),
+  stop: operation => ({
+    service: operation.service,
+    seen_digest: operation.expected_digest,
+    exit_seconds: gracefulExitSeconds(operation),
+  }),
+  recreate: ({ service }, host) => ({
     service,
-    nodeServicesOf(host).find(({ name }) => name === service)?.memory_nodes ?? '',
-    ...pathsOf(host, service),
-  ],
-  removeContainer: ({ service, expected_digest }) => [service, expected_digest],
-  retire: ({ service, folders }, host, deployed) => [
-    deployMarkerText(deployed),
-    serviceStateFolder(host, service),
-    copyOf(host, service),
-    ...folders,
-  ],
-  forgetDisks: ({ service, folders }, host) => {
-    const lost = foldersOf(host, service).filter(({ use, host: path }) => use === 'storage' && folders.includes(path));
-    const names = lost.flatMap(folder => [basename(folder.container), folder.host]);
-    return [service, serviceStateFolder(host, service), copyOf(host, service), ...names];
-  },
-  asideStorage: ({ service, folders }, host) => [
+    memory_nodes: nodeServiceNamed(host, service)?.memory_nodes ?? '',
+    paths: installedPaths(host, service),
+  }),
+  removeContainer: ({ service, expected_digest }) => ({ service, seen_digest: expected_digest }),
+  retire: ({ service, folders }, host, context) => ({
+    marker: deployMarkerText(context),
+    state_folder: serviceStateFolder(host, service),
+    state_copy: stateCopyFolder(host, service),
+    folders,
+  }),
+  forgetDisks: ({ service, folders }, host) => ({
     service,
-    serviceStateFolder(host, service),
-    copyOf(host, service),
-    ...folders,
-  ],
-  copyData: ({ service, tablet_count, folders }) => [service, SLICE_SECONDS, String(tablet_count), ...pairsOf(folders)],
-  moveData: (operation, _, { cluster }) => [
-    operation.service,
-    SLICE_SECONDS,
-    operation.expected_digest ?? '',
-    String(gracefulExitSeconds(operation)),
-    String(downSeconds(cluster)),
-    ...pairsOf(operation.folders),
-  ],
-  leaveData: ({ service, copies }) => [service, ...copies.map(({ path }) => path)],
-  planReboot: () => [],
-  awaitInhibitors: () => [],
-  runCommand: ({ command }) => [String(PRE_REBOOT_COMMAND_TIMEOUT_SECONDS), command],
-  reboot: ({ services }) => services,
-  endReboot: () => [],
+    state_folder: serviceStateFolder(host, service),
+    state_copy: stateCopyFolder(host, service),
+    names_and_folders: foldersOf(host, service)
+      .filter(folder => folder.use === 'storage' && folders.includes(folder.host))
+      .flatMap(folder => [basename(folder.container), folder.host]),
+  }),
+  asideStorage: ({ service, folders }, host) => ({
+    service,
+    state_folder: serviceStateFolder(host, service),
+    state_copy: stateCopyFolder(host, service),
+    folders,
+  }),
+  copyData: ({ service, tablet_count, folders }) => ({
+    service,
+    seconds: SLICE_SECONDS,
+    tablets: tablet_count,
+    from_to_pairs: fromToPairs(folders),
+  }),
+  moveData: (operation, _, { cluster }) => ({
+    service: operation.service,
+    seconds: SLICE_SECONDS,
+    seen_digest: operation.expected_digest ?? '',
+    exit_seconds: gracefulExitSeconds(operation),
+    down_seconds: downSeconds(cluster),
+    from_to_pairs: fromToPairs(operation.folders),
+  }),
+  leaveData: ({ service, copies }) => ({ service, copies: copies.map(({ path }) => path) }),
+  planReboot: () => ({}),
+  awaitInhibitors: () => ({}),
+  runCommand: ({ command }) => ({ command, seconds: PRE_REBOOT_COMMAND_TIMEOUT_SECONDS }),
+  reboot: ({ services }) => ({ services }),
+  endReboot: () => ({}),
 };
 
 /**
- * Shell scripts for rare operations. They are not loaded when a machine's shell starts, but sent with each request that
- * needs them.
+ * The script that defines `do_KIND`, for each rare operation. A machine's shell starts without these scripts, and gets
+ * one as the payload of each request that needs it. So these operations can have no other payload.
  */
-export const ON_DEMAND_SCRIPTS = [
-  adoptScript,
-  askReleaseScript,
-  leaveDataScript,
-  liveScript,
-  moveDataScript,
-  notesScript,
-  rebootScript,
-  recreateScript,
-];
+const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind'], string>>> = {
+  adopt: adoptScript,
+  restoreFile: adoptScript,
+  askRelease: askReleaseScript,
+  asideMetadata: leaveDataScript,
+  asideStorage: leaveDataScript,
+  forgetDisks: leaveDataScript,
+  removeContainer: leaveDataScript,
+  retire: leaveDataScript,
+  announce: liveScript,
+  decline: liveScript,
+  limitMemory: liveScript,
+  settle: liveScript,
+  copyData: moveDataScript,
+  copyMetadata: moveDataScript,
+  leaveData: moveDataScript,
+  moveData: moveDataScript,
+  claimFolders: notesScript,
+  writeBlacklisted: notesScript,
+  writeDrain: notesScript,
+  writeImageGuard: notesScript,
+  writeNewestRelease: notesScript,
+  writeRecovery: notesScript,
+  writeState: notesScript,
+  writeSwitches: notesScript,
+  writeUncompared: notesScript,
+  awaitInhibitors: rebootScript,
+  planReboot: rebootScript,
+  reboot: rebootScript,
+  runCommand: rebootScript,
+  recreate: recreateScript,
+};
+
+export const ON_DEMAND_SCRIPTS = [...new Set(Object.values(ON_DEMAND_SCRIPT_BY_KIND))];
 
 /**
  * Turns an operation into a request for the shell on a machine (session.sh): its name, arguments and standard input.
@@ -242,24 +291,42 @@ export const ON_DEMAND_SCRIPTS = [
 export async function sessionRequestFor(
   operation: SessionOperation,
   host: CompiledHost,
-  deployed: SessionRequestContext,
+  context: SessionRequestContext,
 ): Promise<SessionRequest> {
-  const { kind } = operation;
-  const request = { operationName: kind, args: (words[kind] as Words<unknown>)(operation, host, deployed) };
-  const script = ON_DEMAND_SCRIPTS.find(text => text.includes(`\ndo_${kind}() {`));
-  if (script !== undefined) return { ...request, payload: Buffer.from(script) };
-  if (kind === 'writeLoads') return { ...request, payload: Buffer.from(`${loadRecordText(operation.record)}\n`) };
-  if (kind === 'stage') return { ...request, payload: await archive(host, deployed.filesByPath) };
-  if (kind === 'pull') return { ...request, payload: dockerLoginConfig(operation.image, deployed) };
-  if (kind !== 'activate' && kind !== 'restart') return request;
-  return { ...request, payload: secretsOf(operation.service, host, deployed) };
+  const buildArguments = ARGUMENT_BUILDERS[operation.kind] as ArgumentBuilder<unknown>;
+
+  return {
+    operationName: operation.kind,
+    args: buildArguments(operation, host, context),
+    payload: await payloadFor(operation, host, context),
+  };
+}
+
+async function payloadFor(
+  operation: SessionOperation,
+  host: CompiledHost,
+  context: SessionRequestContext,
+): Promise<Buffer> {
+  switch (operation.kind) {
+    case 'stage':
+      return packFiles(host, context.filesByPath);
+    case 'pull':
+      return dockerLoginConfig(operation.image, context);
+    case 'activate':
+    case 'restart':
+      return secretLines(operation.service, host, context);
+    case 'writeLoads':
+      return Buffer.from(`${loadRecordText(operation.record)}\n`);
+    default:
+      return Buffer.from(ON_DEMAND_SCRIPT_BY_KIND[operation.kind] ?? '');
+  }
 }
 
 /**
  * Returns the secrets of a service as lines NAME=value. They are sent on standard input, never as command arguments.
  */
-function secretsOf(name: ServiceName, host: CompiledHost, deployed: SessionRequestContext): Buffer {
-  const lines = [...secretValuesOf(name, host, deployed)].map(([variable, value]) => `${variable}=${value}\n`);
+function secretLines(name: ServiceName, host: CompiledHost, context: SessionRequestContext): Buffer {
+  const lines = [...secretValuesOf(name, host, context)].map(([variable, value]) => `${variable}=${value}\n`);
   return Buffer.from(lines.join(''));
 }
 
@@ -294,17 +361,19 @@ export function dockerLoginConfig(
 }
 
 /** Returns the paths of the files that are installed with this service: its own, and those shared by all services. */
-const pathsOf = ({ files }: CompiledHost, service: ServiceName): string[] =>
+const installedPaths = ({ files }: CompiledHost, service: ServiceName): string[] =>
   files.filter(file => file.service === null || file.service === service).map(file => file.path);
 
-const foldersOf = (host: CompiledHost, name: ServiceName) =>
-  nodeServicesOf(host).find(service => service.name === name)?.folders ?? [];
+const nodeServiceNamed = (host: CompiledHost, name: ServiceName) =>
+  nodeServicesOf(host).find(service => service.name === name);
+
+const foldersOf = (host: CompiledHost, name: ServiceName) => nodeServiceNamed(host, name)?.folders ?? [];
 
 export const feFolderOnHost = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
   fe?.folders.find(folder => folder.use === use)?.host ?? '';
 
 /** Returns `<folder in the container> <folder on the machine>` for each folder with the service's persistent data. */
-function dataMounts(host: CompiledHost, name: ServiceName): string[] {
+function dataMountLines(host: CompiledHost, name: ServiceName): string[] {
   const data = foldersOf(host, name).filter(({ use }) => use === 'meta' || use === 'storage');
   const tool = host.tools?.find(one => one.name === name);
   return [
@@ -314,19 +383,19 @@ function dataMounts(host: CompiledHost, name: ServiceName): string[] {
 }
 
 /** Returns `<use> <folder on the machine>` for each folder in which the service creates files. */
-const filledFolders = (host: CompiledHost, name: ServiceName): string[] =>
+const filledFolderLines = (host: CompiledHost, name: ServiceName): string[] =>
   filledFoldersOf(host).flatMap(({ service, use, path }) => (service === name ? `${use} ${path}` : []));
 
 /**
  * Returns the folders in which a machine keeps a second copy of its list of the cluster's FEs. They are next to its
  * FE's metadata, or next to its BEs' data if it has no FE.
  */
-const copiesOf = ({ fe, be }: CompiledHost): string[] =>
+const peerListCopies = ({ fe, be }: CompiledHost): string[] =>
   (fe === null ? be : [fe]).flatMap(({ folders }) =>
     folders.filter(folder => folder.use === 'state-copy').map(folder => folder.host),
   );
 
-const copyOf = (host: CompiledHost, service: ServiceName): string =>
+const stateCopyFolder = (host: CompiledHost, service: ServiceName): string =>
   foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? serviceStateFolder(host, service);
 
 export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequestContext): string {
@@ -343,7 +412,7 @@ export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequ
 }
 
 /** Packs the host's files as a tar; the same files always give the same bytes. */
-async function archive(host: CompiledHost, files: ReadonlyMap<string, Buffer>): Promise<Buffer> {
+async function packFiles(host: CompiledHost, files: ReadonlyMap<string, Buffer>): Promise<Buffer> {
   const tar = pack();
   for (const { path, mode } of host.files) {
     tar.entry({ name: path, mode: Number.parseInt(mode, 8), mtime: new Date(0) }, files.get(path) ?? Buffer.alloc(0));

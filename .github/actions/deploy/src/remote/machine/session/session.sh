@@ -4,14 +4,19 @@
 #   session.sh NONCE DEPLOY_DIR SILENCE [argument of observe.sh ...]
 #
 # A request on standard input is a header of 2048 bytes and a payload. The header holds `op argument-bytes
-# payload-bytes`, a newline, the arguments (one a line, for printf %b), blanks and a full stop. Arguments that do not
-# fit come after it. An answer is one line: `= NONCE op exit-code` if there is no output, else base64 of a 64-byte
+# payload-bytes`, a newline, the arguments, blanks and a full stop. Arguments that do not fit come after it. An argument
+# is a line `name=value`, and each item of a list is a line `name+=value`. Values are encoded for printf %b.
+#
+# An answer is one line: `= NONCE op exit-code` if there is no output, else base64 of a 64-byte
 # header (`NONCE op exit-code`, blanks, newline) and the output. A ping gets no answer, and neither do `load`,
 # whose payload is observe.sh, and `openRuns`. Starting programs is slow, so the shell does what it can itself.
 #
 # session.ts puts files.sh, own-paths.sh, definitions.sh and containers.sh in front of this text. They hold a function `do_OP` for each
 # operation. Those of the other scripts come with their requests (requests.ts), because some SSH servers accept no command
 # above 35000 bytes.
+#
+# `do_OP` begins with `take_arguments NAME...`, which sets a variable for each argument. requests.ts has the same names. A
+# request has at most one list, and its items are the function's "$@".
 #
 # In those scripts, a function reads only its arguments, its own variables and the constants `dir`, `tmp`, `payload`,
 # `line_end`, `login_folder` and `copy_note`. POSIX has no `local`, so a variable either has a name that no caller uses, or
@@ -80,7 +85,7 @@ lock() {
   return 1
 }
 
-# decode LINE: sets `word`
+# decode VALUE: sets `word`
 decode() {
   word=$1
   case $1 in
@@ -92,13 +97,24 @@ decode() {
   esac
 }
 
-# operate OP < nothing: calls its function with the arguments of the request
+# take_arguments NAME...: sets each of these variables to the request's argument of that name. `eval` sees only the names,
+# which are words of our scripts, and never text from the request.
+take_arguments() {
+  unset "$@"
+  while read -r coded; do
+    for argument; do
+      [ "${coded%%=*}" != "$argument" ] || { decode "${coded#*=}" && eval "$argument=\$word"; }
+    done
+  done <"$tmp/arguments"
+  for argument; do eval ": \"\${$argument?}\""; done
+}
+
+# operate OP < nothing: calls its function with the items of the request's list
 operate() {
   op=$1
   set --
   while read -r coded; do
-    decode "$coded"
-    set -- "$@" "$word"
+    case ${coded%%=*} in *+) decode "${coded#*=}" && set -- "$@" "$word" ;; esac
   done <"$tmp/arguments"
   [ -n "$locked" ] || [ "$op" = logs ] || die 'this session does not hold the lock of the machine'
   # shellcheck disable=SC1090 # An operation that is not here brings its script.
@@ -149,9 +165,8 @@ while :; do
   case $op in
     observe) observe_machine "$@" ;;
     lock)
-      read -r coded <"$tmp/arguments"
-      decode "$coded"
-      lock "$word" >>"$tmp/out" 2>&1
+      take_arguments owner
+      lock "$owner" >>"$tmp/out" 2>&1
       code=$?
       # Saves one exchange: another run may have changed the machine meanwhile.
       if [ "$code" -eq 0 ]; then observe_machine "$@"; fi

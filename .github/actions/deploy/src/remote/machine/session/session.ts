@@ -116,7 +116,7 @@ export async function openMachineSession(
   ].join(' ');
   const { stream, stderr } = await connection.open(command);
   const frames = new ShellRequestChannel(stream, stderr, nonce, host.address);
-  frames.send({ operationName: 'load', args: [], payload: Buffer.from(minifyScript(observeScript)) });
+  frames.send({ operationName: 'load', payload: Buffer.from(minifyScript(observeScript)) });
   const { query, pull } = context.cluster.timeouts;
   const ready = await frames.answer('the session was started', query);
   if (ready.exitCode !== 0) throw operationError(host, 'starting the session', ready.output.toString());
@@ -131,7 +131,7 @@ export async function openMachineSession(
     parseObservedMachine(host, context.cluster, { stdout, stderr: '', exitCode: code }, asked, context.cachedFacts);
   const observe = async (): Promise<ObservedMachine> => {
     const asked = Date.now();
-    const { exitCode, output } = await ask({ operationName: 'observe', args: [] }, 'it was being checked', query);
+    const { exitCode, output } = await ask({ operationName: 'observe' }, 'it was being checked', query);
     return parse(output, asked, exitCode);
   };
   const begin = async (
@@ -158,7 +158,7 @@ export async function openMachineSession(
       const asked = Date.now();
       const owner: LockOwner = { ...context.lockOwner, since: new Date(asked).toISOString() };
       const { exitCode, output } = await ask(
-        { operationName: 'lock', args: [JSON.stringify(owner)] },
+        { operationName: 'lock', args: { owner: JSON.stringify(owner) } },
         'the lock was taken',
         query,
       );
@@ -181,32 +181,32 @@ export async function openMachineSession(
       return seen;
     },
     logs: async (service, lines) => {
-      const { output } = await ask({ operationName: 'logs', args: [service, String(lines)] }, 'logs were read', query);
+      const { output } = await ask({ operationName: 'logs', args: { service, lines } }, 'logs were read', query);
       return say(output);
     },
     record: async text => {
       const payload = Buffer.from(text);
-      const kept = ask({ operationName: 'record', args: [nonce], payload }, 'the record was kept', query);
+      const kept = ask({ operationName: 'record', args: { suffix: nonce }, payload }, 'the record was kept', query);
       frames.release();
       const { exitCode, output } = await kept;
       if (exitCode !== 0) throw operationError(host, 'record', say(output));
     },
-    writeOpenRuns: text => frames.send({ operationName: 'openRuns', args: [], payload: Buffer.from(text) }),
+    writeOpenRuns: text => frames.send({ operationName: 'openRuns', payload: Buffer.from(text) }),
     markDeploy: async () => {
-      const request = { operationName: 'markDeploy', args: [deployMarkerText(context)] };
+      const request = { operationName: 'markDeploy', args: { marker: deployMarkerText(context) } };
       const { exitCode, output } = await ask(request, 'the commit was recorded', query);
       if (exitCode !== 0) throw operationError(host, 'recording the commit', say(output));
     },
     writeBackups: async text => {
       const { exitCode, output } = await ask(
-        { operationName: 'writeBackups', args: [text.trimEnd()] },
+        { operationName: 'writeBackups', args: { text: text.trimEnd() } },
         'the backup metrics were written',
         query,
       );
       if (exitCode !== 0) throw operationError(host, 'writeBackups', say(output));
     },
     writeRestores: async text => {
-      const request = { operationName: 'writeRestores', args: [], payload: Buffer.from(text) };
+      const request = { operationName: 'writeRestores', payload: Buffer.from(text) };
       const { exitCode, output } = await ask(request, 'the restore was recorded', query);
       if (exitCode !== 0) throw operationError(host, 'recording the restore', say(output));
     },

@@ -1,21 +1,21 @@
 # Operations of a session that change files. session.sh has the rest of the script, and its conventions.
 # An UPLOAD is the digest of a host's files, which names their folder in .staged/.
 
-# stage UPLOAD CHECKSUMS < tar: an upload gets its name only when it is whole
+# stage < tar: an upload gets its name only when it is whole
 do_stage() {
-  upload=$1 checksums=$tmp/sums.$1
-  printf '%s\n' "$2" >"$checksums" || die "$checksums cannot be written"
-  (cd "$dir/.staged/$upload" && sha256sum --status --strict -c "$checksums") 2>/dev/null && exit 0
+  take_arguments upload checksums
+  sums=$tmp/sums.$upload
+  printf '%s\n' "$checksums" >"$sums" || die "$sums cannot be written"
+  (cd "$dir/.staged/$upload" && sha256sum --status --strict -c "$sums") 2>/dev/null && exit 0
   remove_partial_uploads
-  unpack_upload "$dir/.staged/$upload" "$checksums"
+  unpack_upload "$dir/.staged/$upload" "$sums"
   give_up_old_uploads "$upload"
   remove_partial_uploads
 }
 
-# refresh UPLOAD MARKER PATH...
+# refresh PATH...
 do_refresh() {
-  upload=$1 marker=$2
-  shift 2
+  take_arguments upload marker
   adopted=$(adopted_mounts) || die "$adopted"
   case " $* " in
     *' docker-compose.yml '*) install_with_definitions "$upload" '' "$adopted" "$@" ;;
@@ -25,8 +25,10 @@ do_refresh() {
   remove_unused_secrets
 }
 
-# markDeploy MARKER
-do_markDeploy() { mark_deploy "$1"; }
+do_markDeploy() {
+  take_arguments marker
+  mark_deploy "$marker"
+}
 
 # writeLoads < the record of loads. The machine may be switched off right afterwards.
 do_writeLoads() { { put "$dir/state/fe/loads" <"$payload" && sync "$dir/state/fe/loads" "$dir/state/fe"; } || die "$dir/state/fe/loads cannot be written"; }
@@ -34,17 +36,19 @@ do_writeLoads() { { put "$dir/state/fe/loads" <"$payload" && sync "$dir/state/fe
 # writeRestores < the record of restores
 do_writeRestores() { put "$dir/state/restores.json" <"$payload" || die "$dir/state/restores.json cannot be written"; }
 
-# writeBackups TEXT: Prometheus reads it again by itself
+# writeBackups: Prometheus reads the file again by itself
 do_writeBackups() {
-  grep -qsxF "${1%%"$line_end"*}" "$dir/conf/prometheus/backups.yml" || keep_copy conf/prometheus/backups.yml || exit 1
-  write "$dir/conf/prometheus/backups.yml" "$1" || die "$dir/conf/prometheus/backups.yml cannot be written"
+  take_arguments text
+  grep -qsxF "${text%%"$line_end"*}" "$dir/conf/prometheus/backups.yml" || keep_copy conf/prometheus/backups.yml || exit 1
+  write "$dir/conf/prometheus/backups.yml" "$text" || die "$dir/conf/prometheus/backups.yml cannot be written"
   record_own "$dir/conf/prometheus/backups.yml"
 }
 
-# record NONCE < text: keeps the record of a run that changed something, and the 49 before it
+# record < text: keeps the record of a run that changed something, and the 49 before it
 do_record() {
+  take_arguments suffix
   history=$dir/state/history
-  put "$history/$(date -u +%Y%m%dT%H%M%SZ)-$1.json" <"$payload" || die "$history cannot be written"
+  put "$history/$(date -u +%Y%m%dT%H%M%SZ)-$suffix.json" <"$payload" || die "$history cannot be written"
   # Names begin with the time, so the oldest come first.
   set -- "$history"/*.json
   while [ $# -gt 50 ]; do

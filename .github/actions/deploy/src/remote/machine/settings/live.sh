@@ -1,17 +1,17 @@
 # Operations of a session that change a running container. Each request brings them along: see session.sh.
 
-# announce SERVICE SEEN_DIGEST SEEN_START SETTINGS: records which settings of its process change next
+# announce: records which settings of the service's process change next
 do_announce() {
-  service=$1 seen_digest=$2 seen_start=$3 settings=$4
+  take_arguments service seen_digest seen_start settings
   check_seen "$service" "$seen_digest"
   check_same_process "$service" "$seen_start"
   set_record changing "$service" "$seen_start" "$settings" || die "$dir/state/changing cannot be written"
 }
 
-# settle SERVICE SEEN_DIGEST SEEN_START NEW_DIGEST UPLOAD MARKER CONF: installs the conf file whose settings the process has
-# taken over. A process that has started since it was observed may lack them: then everything stays as it is.
+# settle: installs the conf file whose settings the process has taken over. A process that has started since it was observed
+# may lack them: then everything stays as it is.
 do_settle() {
-  service=$1 seen_digest=$2 seen_start=$3 new_digest=$4 upload=$5 marker=$6 conf=$7
+  take_arguments service seen_digest seen_start new_digest upload marker conf
   check_seen "$service" "$seen_digest"
   check_same_process "$service" "$seen_start"
   cat "$(our_file "$conf")" >"$tmp/old-conf" || die "$dir/$conf cannot be read"
@@ -28,25 +28,29 @@ do_settle() {
   mark_deploy "$marker"
 }
 
-# decline SERVICE SEEN_DIGEST NEW_DIGEST: records that its container needs a restart for this digest
 do_decline() {
-  check_seen "$1" "$2"
-  identity=$(identity_of "$1") || die "$1 is gone"
-  label=${identity#* }
-  set_record declined "$1" "${label:-$2}" "$3" || die "$dir/state/declined cannot be written"
+  take_arguments service seen_digest new_digest
+  record_declined "$service" "$seen_digest" "$new_digest"
 }
 
-# limitMemory SERVICE SEEN_DIGEST NEW_DIGEST BYTES MARKER: changes the limit of the running container. Twice as much with
-# swap is what Docker gives to a new one.
+# limitMemory: changes the limit of the running container. Twice as much with swap is what Docker gives to a new one.
 do_limitMemory() {
-  service=$1 seen_digest=$2 new_digest=$3 bytes=$4 marker=$5
+  take_arguments service seen_digest new_digest bytes marker
   check_seen "$service" "$seen_digest"
   if fits_into "$service" "$bytes" && docker update --memory "$bytes" --memory-swap $((bytes * 2)) "$service"; then
     count_for_digest "$service" "$new_digest" || exit 1
     mark_deploy "$marker"
   else
-    do_decline "$service" "$seen_digest" "$new_digest"
+    record_declined "$service" "$seen_digest" "$new_digest"
   fi
+}
+
+# record_declined SERVICE SEEN_DIGEST NEW_DIGEST: records that its container needs a restart for the new digest
+record_declined() {
+  check_seen "$1" "$2"
+  identity=$(identity_of "$1") || die "$1 is gone"
+  label=${identity#* }
+  set_record declined "$1" "${label:-$2}" "$3" || die "$dir/state/declined cannot be written"
 }
 
 # fits_into SERVICE BYTES: succeeds if its processes leave a tenth of that free. Linux kills them if the limit falls below them.
