@@ -33,7 +33,9 @@ const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(patte
 const assignedBy = ({ body }: ShellFunction): string[] => [
   ...all(body, /(?<![\w$-]|-v )([a-z_]+)=/g),
   ...all(body, /\bfor ([a-z_]+)/g),
-  ...all(body, /\bread -r ([a-z_ ]+)/g).flatMap(names => names.split(' ').filter(name => name.length > 1)),
+  ...all(body, /\b(?:read -r|take_arguments) ([a-z_ ]+)/g).flatMap(names =>
+    names.split(' ').filter(name => name.length > 1),
+  ),
 ];
 
 const readBy = ({ body }: ShellFunction): string[] => all(body, /\$\{?#?([a-z_]+)/g);

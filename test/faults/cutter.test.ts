@@ -39,7 +39,7 @@ function cutting(kind: string, cut: Cut, open: (cutter: Cutter) => Passage | nul
 const session = (cutter: Cutter) => cutter.tap('127.0.0.9').exec("sh -c 'do_activate() { :; }'");
 const sql = (cutter: Cutter) => cutter.tap('127.0.0.9').forward(9030);
 
-const STOP = frame('stop', ['starrocks-fe']);
+const STOP = frame('stop', ['service=starrocks-fe']);
 
 describe('the fault injector, cutting the connection at a machine operation', () => {
   it.each([
@@ -54,7 +54,7 @@ describe('the fault injector, cutting the connection at a machine operation', ()
     await turn();
     expect(severed()).toBe(cut === 'after' ? 0 : 1);
     passage.down.write('nonce stop 0 \n');
-    passage.up.write(frame('removeContainer', ['starrocks-fe']));
+    passage.up.write(frame('removeContainer', ['service=starrocks-fe']));
     await turn();
     expect(passed).toEqual({ up: before + arrives, down: answered });
     expect(severed()).toBe(1);
@@ -65,7 +65,7 @@ describe('the fault injector, cutting the connection at a machine operation', ()
   });
 
   it('in the middle of an upload, lets only half of the upload through', async () => {
-    const upload = frame('stage', ['digest'], 'x'.repeat(1000));
+    const upload = frame('stage', ['upload=digest'], 'x'.repeat(1000));
     const { passage, passed, severed, turn } = cutting('stage', 'half', session);
     passage.up.write(upload);
     await turn();

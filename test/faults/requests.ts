@@ -21,7 +21,7 @@ interface Frame {
   readonly carries: boolean;
 }
 
-/** The first frame of a session on a machine (host/session.sh). @returns null while it is not whole */
+/** The first frame of a session on a machine (session.sh). @returns null while it is not whole */
 export function sessionFrame(arrived: Buffer): Frame | null {
   if (arrived.length < HEADER_BYTES) return null;
   const head = arrived.indexOf('\n') + 1;
@@ -30,8 +30,8 @@ export function sessionFrame(arrived: Buffer): Frame | null {
   const length = HEADER_BYTES + (inside ? 0 : Number(words)) + Number(payload);
   if (arrived.length < length) return null;
   const from = inside ? head : HEADER_BYTES;
-  const [first = ''] = arrived.toString('latin1', from, from + Number(words)).split('\n');
-  const name = first.startsWith('starrocks-') ? `${op} ${first}` : op;
+  const [, service] = /^service=(starrocks-.*)$/m.exec(arrived.toString('latin1', from, from + Number(words))) ?? [];
+  const name = service === undefined ? op : `${op} ${service}`;
   return { bytes: arrived.subarray(0, length), op, name, carries: Number(payload) > 0 };
 }
 

@@ -1516,12 +1516,12 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       });
       return { child, said: () => said };
     };
-    const lock = request('lock', block('{}'));
+    const lock = request('lock', block('owner={}'));
 
     it('that is truncated at any point is not executed', async () => {
       const m = machine(shell);
       m.container('starrocks-be', BE_DIGEST);
-      const whole = request('stop', block('starrocks-be', BE_DIGEST));
+      const whole = request('stop', block('service=starrocks-be', `seen_digest=${BE_DIGEST}`, 'exit_seconds=0'));
       for (const length of [5, 30, 64, whole.length - 1]) {
         const { child } = raw(m);
         child.stdin.end(lock + whole.slice(0, length));
@@ -1529,15 +1529,42 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       }
       expect(m.changes).toEqual([]);
       // Cut between two words, what has arrived is well-formed: two FEs would become one.
-      const peers = block(join(m.deploy, 'copy'), ...Array.from({ length: 200 }, (_, at) => `10.0.0.${at}`));
+      const peers = block(
+        `copies=${join(m.deploy, 'copy')}`,
+        ...Array.from({ length: 200 }, (_, at) => `peers+=10.0.0.${at}`),
+      );
       const cut = raw(m).child;
       const head = `writeState ${peers.length} 0\n`.padEnd(2047);
-      cut.stdin.end(`${lock}${head}.${peers.slice(0, -block('10.0.0.199').length)}`);
+      cut.stdin.end(`${lock}${head}.${peers.slice(0, -block('peers+=10.0.0.199').length)}`);
       await once(cut, 'close');
       expect(m.read('state/fe/peers')).toBeNull();
       const { child } = raw(m);
       child.stdin.end(lock + whole);
       await once(child, 'close');
+      expect(m.changes).toEqual(['stop|starrocks-be|']);
+    });
+
+    it('that lacks an argument fails before it changes anything', async () => {
+      const m = machine(shell);
+      m.container('starrocks-be', BE_DIGEST);
+      const { child, said } = raw(m);
+      child.stdin.end(lock + request('stop', block('service=starrocks-be', `seen_digest=${BE_DIGEST}`)));
+      await once(child, 'close');
+
+      const answer = said().trim().split(/\n+/).at(-1) ?? '';
+      expect(headOf(answer)).toEqual(['N', 'stop', expect.stringMatching(/^[1-9]/)]);
+      expect(Buffer.from(answer, 'base64').toString()).toContain('exit_seconds');
+      expect(m.changes).toEqual([]);
+    });
+
+    it('sets no variable that its operation does not take, in whatever order the arguments come', async () => {
+      const m = machine(shell);
+      m.container('starrocks-be', BE_DIGEST);
+      const { child } = raw(m);
+      const taken = ['exit_seconds=0', `seen_digest=${BE_DIGEST}`, 'service=starrocks-be'];
+      child.stdin.end(lock + request('stop', block('PATH=/nowhere', 'exit;name=1', ...taken)));
+      await once(child, 'close');
+
       expect(m.changes).toEqual(['stop|starrocks-be|']);
     });
 
@@ -1548,7 +1575,8 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
         await s.run({ kind: 'writeState', host: at, peers: [name] });
         return m.read('state/fe/peers');
       };
-      const room = 2047 - 'writeState 2000 0\n'.length - block(join(m.deploy, 'data/be/state')).length;
+      const room =
+        2047 - 'writeState 2000 0\n'.length - block(`copies=${join(m.deploy, 'data/be/state')}`, 'peers+=').length;
       for (let length = room - 3; length <= room + 3; length += 1) {
         const name = 'x'.repeat(length);
         expect(await written(name)).toBe(`${name}\n`);
