@@ -59,23 +59,26 @@ export async function readForDiffs(clusterFile: string, generated: string): Prom
       hint: 'Check out the whole repository: this run compiles the cluster file and compares the result with generated/.',
     });
   });
-  const found = await readGeneratedTree(generated);
-  const previous = found.get('cluster.json')?.text ?? null;
-  const digestsFileText = found.get(DIGESTS_FILE)?.text ?? null;
+
+  const filesOnDisk = await readGeneratedTree(generated);
+  const previous = filesOnDisk.get('cluster.json')?.text ?? null;
+  const digestsFileText = filesOnDisk.get(DIGESTS_FILE)?.text ?? null;
   const input = {
     file: clusterFile,
     text,
     others: otherClusters(clusterFile),
     readPreviousConf: () => readCompiledConf(generated),
   };
+
   const diffAfter = (earlier: EarlierCompiles): GeneratedFolderDiff => {
     const { files, clusterJson, diagnostics } = compile({ ...input, ...earlier });
     if (files === null || clusterJson === null) return { diagnostics, differences: [], patch: '', compiled: null };
-    const differences = compareWithCompiled(files, found, earlier.writtenFiles);
+
+    const differences = compareWithCompiled(files, filesOnDisk, earlier.writtenFiles);
     return {
       diagnostics,
       differences,
-      patch: gitPatch(generated, differences, files, found),
+      patch: gitPatch(generated, differences, files, filesOnDisk),
       compiled: { files, clusterJson },
     };
   };
@@ -86,9 +89,11 @@ export async function readForDiffs(clusterFile: string, generated: string): Prom
 
   return main => {
     if (main !== undefined) return diffAfterCommit(main);
+
     // Whether the folder is fresh does not depend on git. If it is not, the answer is what `compile` would write.
     const diff = diffAfter({ previous, digestsFileText, writtenFiles: filesOfLastCompile(previous) });
-    return diff.compiled !== null && stalePaths(diff).length === 0 ? diff : diffAfter(readEarlierCompiles(generated));
+    const isFresh = diff.compiled !== null && stalePaths(diff).length === 0;
+    return isFresh ? diff : diffAfter(readEarlierCompiles(generated));
   };
 }
 
@@ -101,6 +106,7 @@ export function invalidClusterError({ diagnostics }: GeneratedFolderDiff): Deplo
   const [first, ...more] = diagnostics
     .filter(({ severity }) => severity === 'error')
     .map(({ file, line, column, code, message }) => `${file}:${line}:${column}: ${code} ${message}`);
+
   return new DeployError({
     code: 'E_INVALID_CLUSTER',
     message: `${first}${more.length > 0 ? ` (and ${more.length} more)` : ''}`,
@@ -115,8 +121,10 @@ export function invalidClusterError({ diagnostics }: GeneratedFolderDiff): Deplo
 export async function assertGeneratedIsFresh(clusterFile: string, generated: string): Promise<void> {
   const diff = await diffGeneratedFolder(clusterFile, generated);
   if (diff.compiled === null) throw invalidClusterError(diff);
+
   const stale = stalePaths(diff);
   if (stale.length === 0) return;
+
   throw new DeployError({
     code: 'E_STALE_GENERATED',
     message: `${generated} is not up to date with ${clusterFile}: ${abbreviateList(stale, 5)} differ.`,
@@ -126,7 +134,7 @@ export async function assertGeneratedIsFresh(clusterFile: string, generated: str
 
 /** Reads all files under a folder, by relative path. Returns an empty map if the folder does not exist. */
 export async function readGeneratedTree(folder: string): Promise<Map<string, GeneratedFileOnDisk>> {
-  const found = new Map<string, GeneratedFileOnDisk>();
+  const files = new Map<string, GeneratedFileOnDisk>();
 
   // A large cluster has thousands of small files, which cost far less without the thread pool.
   const visit = (prefix: string): void => {
@@ -134,12 +142,12 @@ export async function readGeneratedTree(folder: string): Promise<Map<string, Gen
       const path = `${prefix}${entry.name}`;
       if (entry.isDirectory()) visit(`${path}/`);
       // The compiler writes no links or pipes, so they count as wrong files and are not read.
-      else found.set(path, entry.isFile() ? readFileOnDisk(`${folder}/${path}`) : { text: null, mode: '0644' });
+      else files.set(path, entry.isFile() ? readFileOnDisk(`${folder}/${path}`) : { text: null, mode: '0644' });
     }
   };
   if (statSync(folder, { throwIfNoEntry: false }) !== undefined) visit('');
 
-  return found;
+  return files;
 }
 
 function readFileOnDisk(path: string): GeneratedFileOnDisk {

@@ -9,7 +9,8 @@ import { npmCommand, spellCommand } from '#compiler/diagnostics/command-text.ts'
 import { humanOperators, OPERATORS_FILE, type Operators, readOperators } from './operators.ts';
 import { CODE_OWNERS_FILES, PRIVILEGED_PATTERNS } from './privileged-files.ts';
 
-const [BEGIN, END] = ['# BEGIN starrocks-ha', '# END starrocks-ha'];
+const BEGIN = '# BEGIN starrocks-ha';
+const END = '# END starrocks-ha';
 /** A first line without a last one is the user's request for the block. */
 const BLOCK = new RegExp(`^${BEGIN}.*\\n?(?:[^]*?^${END}.*\\n?)?`, 'gm');
 
@@ -31,20 +32,24 @@ export interface CodeOwnersGap extends CodeOwnersFile {
 export function codeOwnersGap(operators: Operators | null, file: CodeOwnersFile | null): CodeOwnersGap | null {
   const owners = humanOperators(operators).map(login => `@${login}`);
   const text = file?.text.replaceAll('\r\n', '\n') ?? '';
-  const others = text.replace(BLOCK, '');
-  const hasBlock = others !== text;
+  const userLines = text.replace(BLOCK, '');
+  const hasBlock = userLines !== text;
+
   // A renamed list must not take the protection away.
   if (operators?.misnamedFile !== undefined || (owners.length === 0 && !hasBlock)) return null;
-  const wanted = [
-    ...(others.trim() === '' ? [] : [others.trimEnd(), '']),
+
+  const expectedText = [
+    ...(userLines.trim() === '' ? [] : [userLines.trimEnd(), '']),
     `${BEGIN}: \`${npmCommand('compile')}\` writes this block from ${OPERATORS_FILE}.`,
     ...(owners.length === 0 ? [] : PRIVILEGED_PATTERNS.map(pattern => [pattern, ...owners].join(' '))),
     END,
     '',
   ].join('\n');
-  if (wanted === text) return null;
-  const kind = file === null ? 'missing' : hasBlock ? 'stale' : 'foreign';
-  return { kind, path: file?.path ?? CODE_OWNERS_FILES[0], text: wanted };
+  if (expectedText === text) return null;
+
+  const kindOfExistingFile = hasBlock ? 'stale' : 'foreign';
+  const kind = file === null ? 'missing' : kindOfExistingFile;
+  return { kind, path: file?.path ?? CODE_OWNERS_FILES[0], text: expectedText };
 }
 
 /** Compares the CODEOWNERS of a checkout with its list of operators. */
@@ -53,14 +58,17 @@ export function readCodeOwnersGap(top = '.'): CodeOwnersGap | null {
     const text = readTextIfExists(join(top, path));
     return text === null ? [] : [{ path, text }];
   });
+
   return codeOwnersGap(readOperators(top), files[0] ?? null);
 }
 
 /** Returns a clause that continues the path of the file. */
-export const codeOwnersGapClause = ({ kind }: CodeOwnersGap): string =>
-  kind === 'stale'
-    ? `does not match ${OPERATORS_FILE}`
-    : `${kind === 'missing' ? 'is missing' : 'has no block for the operators'}, so no operator has to review a change of the program, the workflows or the list`;
+export function codeOwnersGapClause({ kind }: CodeOwnersGap): string {
+  if (kind === 'stale') return `does not match ${OPERATORS_FILE}`;
+
+  const gap = kind === 'missing' ? 'is missing' : 'has no block for the operators';
+  return `${gap}, so no operator has to review a change of the program, the workflows or the list`;
+}
 
 export const codeOwnersFixCommand = ({ kind, path }: CodeOwnersGap): string =>
   `${kind === 'foreign' ? `printf '\\n${BEGIN}\\n' >> ${path} && ` : ''}${spellCommand('compile')}`;

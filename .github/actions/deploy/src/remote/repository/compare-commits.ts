@@ -43,29 +43,35 @@ export async function reviewChangesSinceCommit(base: string, input: ComparedPath
   const head = clusterJsonFromFiles(headFiles, input.generatedFolder);
   const states = declaredStatesUpTo(base, input.generatedFolder, head.cluster, readState);
   const { value: newest } = await states.next();
+
   const keys = {
     before: await readFileAtCommit(process.cwd(), base, input.knownHostsFile),
     after: await readFile(input.knownHostsFile, 'utf8').catch(() => ''),
   };
-  const trust = describeHostKeyChanges(keys.before, keys.after, base64 =>
+  const hostKeyChanges = describeHostKeyChanges(keys.before, keys.after, base64 =>
     keyFingerprint(Buffer.from(base64, 'base64')),
   );
+
   const reviewSince = (state: CommittedState | null): Review =>
     withClusterInCommands(
       reviewChange(
         { base: state?.cluster ?? null, head, baseTextsByPath: state?.files ?? new Map(), headTextsByPath: headFiles },
-        trust,
+        hostKeyChanges,
       ),
     );
+
   const before = newest === undefined || replacesSample(newest.cluster, head, keys) ? null : newest;
   const result = { found: reviewSince(before), head, before: before?.cluster ?? null, keys, isStale, forgery };
   if (before === null || result.found.problems.length === 0) return result;
+
   // Git does not know which merges were deployed.
   for await (const earlier of states) {
     const review = reviewSince(earlier);
-    if (review.problems.length === 0)
+    if (review.problems.length === 0) {
       return { ...result, found: onlyFromEarlierCommit(result.found, review, earlier.commit) };
+    }
   }
+
   return result;
 }
 
@@ -74,8 +80,9 @@ async function readHead(
   { clusterFile, generatedFolder }: ComparedPaths,
   readState: StateReader,
 ): Promise<{ headFiles: Map<string, string>; isStale: boolean; forgery: Problem | null }> {
-  if (clusterFile === undefined)
+  if (clusterFile === undefined) {
     return { headFiles: fileTextsByPath(await readGeneratedTree(generatedFolder)), isStale: false, forgery: null };
+  }
 
   const diffAfter = await readForDiffs(clusterFile, generatedFolder);
   const diff =
@@ -205,7 +212,7 @@ async function* declaredStatesUpTo(
 }
 
 /**
- * Whether a change puts real machines in the place of those in this project's cluster.yaml, and so founds a cluster.
+ * Whether a change puts real machines in the place of those in this project's cluster.yaml, and so bootstraps a cluster.
  * A real cluster at the sample's addresses has host keys.
  */
 function replacesSample(base: ClusterJson, head: ClusterJson, keys: { before: string; after: string }): boolean {
@@ -224,10 +231,11 @@ export const hasHostKeys = ({ hosts }: ClusterJson, knownHosts: string): boolean
 /** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
 async function readBaseTree(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
   const clone = currentRepositoryRoot();
-  const there = await readGeneratedFilesAtCommit(clone, base, relative(clone, resolve(generated)));
-  if (there.size > 0) return there;
+  const filesInPlace = await readGeneratedFilesAtCommit(clone, base, relative(clone, resolve(generated)));
+  if (filesInPlace.size > 0) return filesInPlace;
+
   const moved = (await clustersOfCommit(clone, base)).find(({ name }) => name === cluster);
-  return moved === undefined ? there : readGeneratedFilesAtCommit(clone, base, moved.generatedFolder);
+  return moved === undefined ? filesInPlace : readGeneratedFilesAtCommit(clone, base, moved.generatedFolder);
 }
 
 export const fileTextsByPath = (tree: ReadonlyMap<string, { readonly text: string | null }>): Map<string, string> =>
@@ -238,6 +246,7 @@ export function clusterJsonFromFiles(files: ReadonlyMap<string, string>, where: 
   const { cluster, problems } =
     text === undefined ? { cluster: null, problems: ['it is missing.'] } : readClusterJson(text);
   if (cluster !== null) return cluster;
+
   throw new DeployError({
     code: 'E_GENERATED_BROKEN',
     message: `cluster.json of ${where} cannot be used: ${problems.join(' ')}`,
@@ -309,10 +318,12 @@ export async function clustersOfCommit(clone: string, commit: string): Promise<C
   const args = ['ls-tree', '-r', '--name-only', '-z', commit, '--', 'cluster.yaml', 'cluster.yml', 'clusters/'];
   const { stdout } = await runProgram('git', args, { cwd: clone });
   const files = stdout.split('\0').filter(isClusterFile);
-  const found = files.map(async (file): Promise<ClusterOfCommit[]> => {
+
+  const clusters = files.map(async (file): Promise<ClusterOfCommit[]> => {
     const generated = posix.join(posix.dirname(file), 'generated');
     const name = declaredClusterName(await readFileAtCommit(clone, commit, `${generated}/cluster.json`));
     return name === null ? [] : [{ name, clusterFile: file, generatedFolder: generated }];
   });
-  return (await Promise.all(found)).flat();
+
+  return (await Promise.all(clusters)).flat();
 }

@@ -5,7 +5,7 @@ import { type DesiredState, desiredStateOfCompile, readDesiredState } from './de
 
 interface DeclaredState {
   readonly desired: DesiredState;
-  /** One sentence if generated/ is stale. */
+  /** Holds a sentence if generated/ is stale. */
   readonly warnings: readonly string[];
 }
 
@@ -21,12 +21,15 @@ export async function readDeclaredState(clusterFile: string | null, generated: s
     throw error;
   });
   const diff = clusterFile === null ? null : await diffGeneratedFolder(clusterFile, generated);
+
   if (diff?.compiled && stalePaths(diff).length > 0) {
     const warning = `${generated}/ is not up to date, so this run uses ${clusterFile}. Before you deploy, run ${quoteCommand('compile')} and commit the result, or run the workflow \`compile\` on GitHub.`;
     return { desired: desiredStateOfCompile(diff.compiled), warnings: [warning] };
   }
+
   if (committed instanceof DeployError) throw committed;
   if (diff === null || diff.compiled !== null) return { desired: committed, warnings: [] };
+
   const warning = `${clusterFile} does not compile, so deploys are refused. This run uses ${generated}/. ${invalidClusterError(diff).message}`;
   return { desired: committed, warnings: [warning] };
 }

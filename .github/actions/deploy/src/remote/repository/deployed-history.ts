@@ -25,9 +25,11 @@ export class DeployedHistory {
   /** Whether the checkout builds on this deploy. @param desired its cluster.json, which may be uncommitted */
   async contains(marker: DeployMarker, desired: ClusterJson): Promise<boolean> {
     if (await this.#isAncestor(marker.commit, 'HEAD')) return true;
+
     const committed = await this.#clusterAt(marker.commit);
     const digests = [marker.cluster_json, committed && clusterJsonDigest(committed)];
     const isDeployed = (cluster: ClusterJson): boolean => digests.includes(clusterJsonDigest(cluster));
+
     return (
       isDeployed(desired) ||
       (await this.#isRewriteOf(marker.commit)) ||
@@ -68,9 +70,11 @@ export class DeployedHistory {
     const file = gitPathOfGeneratedFile(this.#generated, 'cluster.json');
     const changes = (...filter: string[]) =>
       this.#git('rev-list', '--full-history', '--reverse', ...filter, 'HEAD', '--', file);
+
     const fork = isCommitId(commit) ? await this.#git('merge-base', commit, 'HEAD') : null;
     const seconds = Math.floor(Date.parse(time) / 1000);
     if (fork === null && Number.isNaN(seconds)) return [];
+
     const lists =
       fork === null
         ? [await changes('-1', '--first-parent', `--min-age=${seconds - 1}`), await changes(`--max-age=${seconds}`)]
@@ -78,13 +82,14 @@ export class DeployedHistory {
     return lists.join('\n').match(/\w+/g) ?? [];
   }
 
-  /** Whether this branch was at `commit`, and a person has amended or rebased it since, but has not taken it back. */
+  /** Whether this branch was at `commit`, and a person has amended or rebased it since, but has not reset it. */
   async #isRewriteOf(commit: string): Promise<boolean> {
     const branch = (await this.#git('symbolic-ref', '--quiet', 'HEAD'))?.trim();
     if (branch === undefined || (await this.#isAncestor('HEAD', commit))) return false;
+
     const entries = (await this.#git('reflog', 'show', '--format=%H %gs', branch, '--'))?.split('\n') ?? [];
-    const at = entries.findIndex(entry => entry.startsWith(`${commit} `));
-    return at !== -1 && entries.slice(0, at).every(entry => CONTINUES_BRANCH.test(entry));
+    const index = entries.findIndex(entry => entry.startsWith(`${commit} `));
+    return index !== -1 && entries.slice(0, index).every(entry => CONTINUES_BRANCH.test(entry));
   }
 
   async #isAncestor(older: string, newer: string): Promise<boolean> {

@@ -35,7 +35,9 @@ export async function readDeployableState(folder: string): Promise<DesiredState>
   const { desired, problems } = await readFolder(folder);
   const [first, ...more] = problems;
   if (first === undefined) return desired;
-  const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
+
+  const others =
+    more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(problem => problem.message).join(' ')})`;
   throw new DeployError({ ...first, message: `${first.message}${others}` });
 }
 
@@ -45,6 +47,7 @@ export function desiredStateOfCompile({ clusterJson: cluster, files }: EmittedCl
     new Map(
       host.files.map(({ path }) => [path, Buffer.from(textOf(`${generatedHostFolderPath(host.address)}/${path}`))]),
     );
+
   const filesByHost = new Map(cluster.hosts.map(host => [host.address, filesOf(host)]));
   return { cluster, filesByHost, digests: parseDigestsFile(textOf(DIGESTS_FILE)) };
 }
@@ -57,18 +60,22 @@ async function readFolder(folder: string): Promise<{ desired: DesiredState; prob
       hint: RECOMPILE_HINT,
     });
   });
-  const cluster = parsed(text, folder);
+
+  const cluster = parseClusterJson(text, folder);
   const hosts = cluster.hosts.map(host => ({ address: host.address, ...readHost(folder, host) }));
+
   // The file of earlier configuration hashes is optional. Without it, a deploy may restart a node for a setting that it
   // could have changed on the running node.
   const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
+
   const filesByHost = new Map(hosts.map(host => [host.address, host.filesByPath]));
   return { desired: { cluster, filesByHost, digests }, problems: hosts.flatMap(host => host.problems) };
 }
 
-function parsed(text: string, folder: string): ClusterJson {
+function parseClusterJson(text: string, folder: string): ClusterJson {
   const { cluster, problems } = readClusterJson(text);
   if (cluster !== null) return cluster;
+
   throw new DeployError({
     code: 'E_GENERATED_BROKEN',
     message: `${join(folder, 'cluster.json')} cannot be used: ${problems.join(' ')}`,
@@ -82,17 +89,20 @@ function readHost(
 ): { readonly filesByPath: ReadonlyMap<string, Buffer>; readonly problems: readonly Problem[] } {
   const problems: Problem[] = [];
   const files = new Map<string, Buffer>();
+
   for (const file of host.files) {
     const path = join(folder, generatedHostFolderPath(host.address), file.path);
     const bytes = bytesOrNull(path);
-    const found = bytes === null ? null : createHash('sha256').update(bytes).digest('hex');
-    if (bytes !== null && found === file.sha256) {
+    const checksum = bytes === null ? null : createHash('sha256').update(bytes).digest('hex');
+    if (bytes !== null && checksum === file.sha256) {
       files.set(file.path, bytes);
       continue;
     }
+
     const message = `${path} is ${bytes === null ? 'missing' : 'not what the compiler wrote'}.`;
     problems.push(makeProblem({ code: 'E_STALE_GENERATED', message, hint: RECOMPILE_HINT }));
   }
+
   return { filesByPath: files, problems };
 }
 

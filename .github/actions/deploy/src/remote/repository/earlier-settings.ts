@@ -19,26 +19,28 @@ export async function findRemovedLocationLabels(
   { cluster }: World,
 ): Promise<Readonly<Record<string, string>>> {
   const rows = cluster.known ? cluster.value.backends : [];
-  const unnamed = new Set(desired.hosts.flatMap(host => (host.location === null ? [host.address] : [])));
+  const hostsWithoutLabel = new Set(desired.hosts.flatMap(host => (host.location === null ? [host.address] : [])));
   const labels = new Map(
-    rows.flatMap(row => (row.location && unnamed.has(row.host) ? [[row.host, row.location]] : [])),
+    rows.flatMap(row => (row.location && hostsWithoutLabel.has(row.host) ? [[row.host, row.location]] : [])),
   );
-  const found = await Promise.all(
+
+  const removedLabels = await Promise.all(
     [...labels].map(async ([address, label]) =>
       (await wasLabelDeclared(generated, address, label)) ? [[address, label]] : [],
     ),
   );
-  return Object.fromEntries(found.flat());
+  return Object.fromEntries(removedLabels.flat());
 }
 
 /** Whether cluster.yaml once gave this label to this machine. */
 async function wasLabelDeclared(generated: string, address: string, label: string): Promise<boolean> {
   for (const commit of await commitsChangingPath(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
-    for (const state of [`${commit}^`, commit]) {
-      const json = await readClusterJsonAtCommit(generated, state);
+    for (const revision of [`${commit}^`, commit]) {
+      const json = await readClusterJsonAtCommit(generated, revision);
       if (json !== null && locationIn(json, address) === label) return true;
     }
   }
+
   return false;
 }
 
@@ -65,48 +67,58 @@ export async function findRemovedGlobalVariables(
 ): Promise<Pick<World, 'old_values_by_variable'>> {
   const commits = await commitsChangingPath(generated, 'cluster.json', VARIABLE_LINE_FILTER);
   const texts = await Promise.all(commits.map(commit => readClusterJsonAtCommit(generated, commit)));
-  const found = new Map<string, string[]>();
+
+  const oldValues = new Map<string, string[]>();
   for (const text of texts) {
     for (const [name, value] of Object.entries(jsonField(parseJson(text ?? ''), 'variables') ?? {})) {
-      if (desired.variables?.[name] === undefined) found.set(name, [...(found.get(name) ?? []), String(value)]);
+      const isRemoved = desired.variables?.[name] === undefined;
+      if (isRemoved) oldValues.set(name, [...(oldValues.get(name) ?? []), String(value)]);
     }
   }
-  return found.size === 0 ? {} : { old_values_by_variable: Object.fromEntries(found) };
+
+  return oldValues.size === 0 ? {} : { old_values_by_variable: Object.fromEntries(oldValues) };
 }
 
 /**
  * Before a downgrade, finds the settings with which BEs have written data that the declared release cannot read. A
  * setting counts if it is on now or was ever in cluster.yaml, because the data stays.
  * @param generated the compiled folder, inside a clone
- * @param running returns the names and values of these settings on the running BEs
+ * @param readRunningValues returns the names and values of these settings on the running BEs
  * @returns the names of the settings; empty unless this is a downgrade; unknown if git has none and the BEs do not tell
  */
 export async function findDowngradeBlockers(
   generated: string,
   { version }: ClusterJson,
   { cluster }: World,
-  running: (names: readonly string[]) => Promise<KnownOrUnknown<readonly (readonly [name: string, value: string])[]>>,
+  readRunningValues: (
+    names: readonly string[],
+  ) => Promise<KnownOrUnknown<readonly (readonly [name: string, value: string])[]>>,
 ): Promise<KnownOrUnknown<readonly string[]>> {
   const releases = cluster.known
     ? cluster.value.backends.flatMap(row => row.version ?? []).map(releaseWithoutBuild)
     : [];
   const newest = releases.toSorted(compareReleases).at(-1);
-  const closing = newest === undefined ? [] : settingsBlockingDowngrade(newest, version);
-  if (closing.length === 0) return knownValue([]);
+  const settings = newest === undefined ? [] : settingsBlockingDowngrade(newest, version);
+  if (settings.length === 0) return knownValue([]);
+
   // BEs that crash with the newer release cannot tell, and must be able to roll back.
-  const runsNewest = ({ alive, version: own }: BackendRow) =>
-    alive && own !== null && releaseWithoutBuild(own) === newest;
+  const runsNewest = (backend: BackendRow): boolean =>
+    backend.alive && backend.version !== null && releaseWithoutBuild(backend.version) === newest;
   const canTell = cluster.known && cluster.value.backends.some(runsNewest);
-  const now = canTell ? await running(closing.map(({ name }) => name)) : knownValue([]);
-  const isOn = (one: IrreversibleSetting): boolean =>
-    now.known &&
-    now.value.some(
-      ([name, value]) => name === one.name && (value === one.value || (value === '1' && one.value === 'true')),
-    );
-  const found = await Promise.all(closing.map(async one => isOn(one) || (await wasWritten(generated, one))));
-  const names = closing.filter((_, at) => found[at]).map(({ name }) => name);
-  return now.known || names.length > 0 ? knownValue(names) : now;
+  const running = canTell ? await readRunningValues(settings.map(({ name }) => name)) : knownValue([]);
+
+  const isOn = (setting: IrreversibleSetting): boolean =>
+    running.known && running.value.some(([name, value]) => name === setting.name && switchesOn(value, setting));
+  const isBlocking = await Promise.all(
+    settings.map(async setting => isOn(setting) || (await wasSettingDeclared(generated, setting))),
+  );
+
+  const names = settings.filter((_, index) => isBlocking[index]).map(({ name }) => name);
+  return running.known || names.length > 0 ? knownValue(names) : running;
 }
 
-const wasWritten = async (generated: string, { name, value }: IrreversibleSetting): Promise<boolean> =>
+const switchesOn = (value: string, setting: IrreversibleSetting): boolean =>
+  value === setting.value || (value === '1' && setting.value === 'true');
+
+const wasSettingDeclared = async (generated: string, { name, value }: IrreversibleSetting): Promise<boolean> =>
   (await commitsChangingPath(generated, 'hosts', `-S${name} = ${value}`, 1)).length > 0;

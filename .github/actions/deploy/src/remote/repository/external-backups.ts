@@ -30,6 +30,7 @@ export function parseExternalBackupSource(
   env: ProcessEnvironment,
 ): ExternalBackupSource | null {
   if (!from.includes('/')) return null;
+
   const [, location, cluster, name = ''] =
     /^(s3:\/\/[^/]+.*?)\/([a-z0-9_-]+)(?:\/(\d{8}T\d{6}Z))?\/*$/.exec(from) ?? [];
   if (location === undefined || cluster === undefined) {
@@ -39,13 +40,8 @@ export function parseExternalBackupSource(
       hint: 'Write `backup.location` of the other cluster, a slash and its name: s3://backups/starrocks/production.',
     });
   }
-  const { RESTORE_ENDPOINT: endpoint, RESTORE_REGION: region } = env;
-  const own = Object.entries(target.backup?.properties ?? {}).filter(([key]) => LOCATION_PROPERTY.test(key));
-  const properties: Record<string, string> = {
-    ...(!endpoint && !region && Object.fromEntries(own)),
-    ...(endpoint && { 'aws.s3.endpoint': endpoint }),
-    ...(region && { 'aws.s3.region': region }),
-  };
+
+  const properties = bucketLocationProperties(target, env);
   if (!properties['aws.s3.endpoint'] && !properties['aws.s3.region']) {
     throw new DeployError({
       code: 'E_INPUT',
@@ -53,22 +49,32 @@ export function parseExternalBackupSource(
       hint: 'Set RESTORE_REGION for AWS, or RESTORE_ENDPOINT for another service.',
     });
   }
-  const [id, key] = [
-    readClusterSecret('RESTORE_ACCESS_KEY', target, env),
-    readClusterSecret('RESTORE_SECRET_KEY', target, env),
-  ];
-  if (id === '' || key === '') {
+
+  const accessKey = readClusterSecret('RESTORE_ACCESS_KEY', target, env);
+  const secretKey = readClusterSecret('RESTORE_SECRET_KEY', target, env);
+  if (accessKey === '' || secretKey === '') {
     throw new DeployError({
       code: 'E_SECRET_MISSING',
       message: `This run has no keys for the backups of ${cluster}.`,
       hint: 'Set RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY. The keys only need to list and read.',
     });
   }
+
   return {
     location,
     cluster,
     backupName: name,
     properties,
-    secrets: { 'aws.s3.access_key': id, 'aws.s3.secret_key': key },
+    secrets: { 'aws.s3.access_key': accessKey, 'aws.s3.secret_key': secretKey },
   };
+}
+
+function bucketLocationProperties(target: ClusterJson, env: ProcessEnvironment): Record<string, string> {
+  const { RESTORE_ENDPOINT: endpoint, RESTORE_REGION: region } = env;
+  if (endpoint || region) {
+    return { ...(endpoint && { 'aws.s3.endpoint': endpoint }), ...(region && { 'aws.s3.region': region }) };
+  }
+
+  const ownProperties = Object.entries(target.backup?.properties ?? {});
+  return Object.fromEntries(ownProperties.filter(([key]) => LOCATION_PROPERTY.test(key)));
 }

@@ -19,20 +19,20 @@ export const MAX_HISTORY_COMMITS = 20;
 
 /**
  * Returns the commits that have changed this path in the compiled folder, newest first.
- * @param how a filter option of `git log`
+ * @param filter an option of `git log`
  */
 export async function commitsChangingPath(
   generated: string,
   path: string,
-  how: string,
-  most = MAX_HISTORY_COMMITS,
+  filter: string,
+  maxCommits = MAX_HISTORY_COMMITS,
 ): Promise<string[]> {
   const log = await gitOutput(
     generated,
     'log',
     '--format=%H',
-    how,
-    `--max-count=${most}`,
+    filter,
+    `--max-count=${maxCommits}`,
     '--',
     gitPathOfGeneratedFile(generated, path),
   );

@@ -1,5 +1,5 @@
 import { compareAddresses, generatedHostFolderPath } from '#compiler/contract/address.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
 import {
@@ -23,46 +23,79 @@ export async function findHostsAwaitingRemoval(
   desired: ClusterJson,
   world: World,
 ): Promise<CompiledHost[]> {
-  const missing = undeclared(desired, world);
-  const [hosts, watchers] = await Promise.all([
-    Promise.all([...missing].map(([address, wanted]) => leavingHostAt(generated, desired, address, wanted))),
+  const leftoversByAddress = groupBy(
+    [...undeclaredRows(desired, world), ...undeclaredContainers(desired, world)],
+    ({ address }) => address,
+  );
+
+  const [nodeHosts, monitoringHosts] = await Promise.all([
+    Promise.all(
+      [...leftoversByAddress].map(([address, leftovers]) => leavingHostAt(generated, desired, address, leftovers)),
+    ),
     removedMonitoringHosts(generated, desired, world),
   ]);
-  const others = watchers.filter(({ address }) => !missing.has(address));
-  return [...hosts.flatMap(host => host ?? []), ...others].sort((a, b) => compareAddresses(a.address, b.address));
+
+  return [
+    ...nodeHosts.filter(host => host !== null),
+    ...monitoringHosts.filter(({ address }) => !leftoversByAddress.has(address)),
+  ].sort((a, b) => compareAddresses(a.address, b.address));
+}
+
+/** A row of StarRocks, or a container, that belongs to no service in cluster.yaml. */
+type Leftover = { readonly address: string } & (
+  | { readonly kind: 'fe row'; readonly editLogPort: number }
+  | { readonly kind: 'be row'; readonly heartbeatPort: number }
+  | { readonly kind: 'container'; readonly serviceName: string }
+);
+
+type NodeService = FeService | BeService;
+
+function undeclaredRows(desired: ClusterJson, { cluster }: World): Leftover[] {
+  if (!cluster.known) return [];
+
+  const hostsByAddress = new Map(desired.hosts.map(host => [host.address, host]));
+  const leftovers: Leftover[] = [];
+
+  for (const { host: address, edit_log_port: editLogPort } of cluster.value.frontends) {
+    const isDeclared = (hostsByAddress.get(address)?.fe ?? null) !== null;
+    if (!isDeclared) leftovers.push({ kind: 'fe row', address, editLogPort });
+  }
+
+  for (const { host: address, heartbeat_port: heartbeatPort } of cluster.value.backends) {
+    const isDeclared = hostsByAddress.get(address)?.be.some(be => be.ports.heartbeat_service_port === heartbeatPort);
+    if (!isDeclared) leftovers.push({ kind: 'be row', address, heartbeatPort });
+  }
+
+  return leftovers;
 }
 
 /**
- * Tests whether a service of a host, as an earlier commit declared it, is still registered or still has a container.
+ * Leaves out tools such as Prometheus: `removeUndeclaredProxiesAndMonitoringRule` removes their containers without their
+ * earlier configuration.
  */
-type IsStillKnown = (host: CompiledHost, name: ServiceName) => boolean;
+function undeclaredContainers(desired: ClusterJson, world: World): Leftover[] {
+  return desired.hosts.flatMap(host => {
+    const machine = world.hosts[host.address];
+    const containers = machine?.known === true ? machine.value.containers : [];
 
-function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnown[]> {
-  const found = new Map<string, IsStillKnown[]>();
-  const add = (address: string, wanted: IsStillKnown) => found.set(address, [...(found.get(address) ?? []), wanted]);
-  const declared = new Map(desired.hosts.map(host => [host.address, host]));
-  if (world.cluster.known) {
-    const { frontends, backends } = world.cluster.value;
-    for (const row of frontends) {
-      if ((declared.get(row.host)?.fe ?? null) !== null) continue;
-      add(row.host, ({ fe }, name) => name === fe?.name && fe.ports.edit_log_port === row.edit_log_port);
-    }
-    for (const { host, heartbeat_port: port } of backends) {
-      if (declared.get(host)?.be.some(be => be.ports.heartbeat_service_port === port)) continue;
-      add(host, ({ be }, name) => be.some(one => one.name === name && one.ports.heartbeat_service_port === port));
-    }
+    return containers
+      .filter(({ service }) => !isProxyOrMonitoringService(service) && !declaresNode(host, service))
+      .map(({ service }): Leftover => ({ kind: 'container', address: host.address, serviceName: service }));
+  });
+}
+
+const declaresNode = (host: CompiledHost | undefined, name: string): boolean =>
+  host !== undefined && nodeServicesOf(host).some(service => service.name === name);
+
+function isLeftoverOf(service: NodeService, leftover: Leftover): boolean {
+  switch (leftover.kind) {
+    case 'fe row':
+      return service.kind === 'fe' && service.ports.edit_log_port === leftover.editLogPort;
+    case 'be row':
+      return service.kind === 'be' && service.ports.heartbeat_service_port === leftover.heartbeatPort;
+    case 'container':
+      return service.name === leftover.serviceName;
   }
-  for (const host of desired.hosts) {
-    const { address } = host;
-    const answer = world.hosts[address];
-    for (const { service } of answer?.known === true ? answer.value.containers : []) {
-      // Skip tools such as Prometheus: `removeUndeclaredProxiesAndMonitoringRule` removes their containers without their
-      // earlier configuration.
-      if (isProxyOrMonitoringService(service)) continue;
-      if (nodeServicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
-    }
-  }
-  return found;
 }
 
 async function removedMonitoringHosts(
@@ -71,58 +104,60 @@ async function removedMonitoringHosts(
   { hosts }: World,
 ): Promise<CompiledHost[]> {
   const markers = Object.values(hosts).flatMap(machine => (machine.known ? (machine.value.last_deploy ?? []) : []));
-  const [last] = markers
+  const [lastDeploy] = markers
     .filter(({ cluster, commit }) => cluster === desired.cluster && /^[0-9a-f]{40}$/.test(commit))
     .toSorted((a, b) => b.time.localeCompare(a.time));
-  const before = (last && (await new DeployedHistory(generated).clusterOf(last)))?.hosts ?? [];
-  return before.filter(
-    host =>
-      host.tools !== undefined && hasNoNodes(host) && desired.hosts.every(({ address }) => address !== host.address),
-  );
+  if (lastDeploy === undefined) return [];
+
+  const deployed = await new DeployedHistory(generated).clusterOf(lastDeploy);
+  const monitoringHosts = deployed?.hosts.filter(host => host.tools !== undefined && hasNoNodes(host)) ?? [];
+
+  return monitoringHosts.filter(host => desired.hosts.every(({ address }) => address !== host.address));
 }
 
+/** Returns a host with the earlier services to which its leftovers belong; null if git has none of those services. */
 async function leavingHostAt(
   generated: string,
   desired: ClusterJson,
   address: string,
-  wanted: readonly IsStillKnown[],
+  leftovers: readonly Leftover[],
 ): Promise<CompiledHost | null> {
-  const now = desired.hosts.find(host => host.address === address);
-  const gone = (name: ServiceName): boolean => now === undefined || nodeServicesOf(now).every(one => one.name !== name);
-  const found = new Map<IsStillKnown, FeService | BeService>();
-  let last: CompiledHost | null = null;
-  for await (const before of earlierVersionsOfHost(generated, address)) {
-    last ??= before;
-    for (const is of wanted.filter(one => !found.has(one))) {
-      const service = nodeServicesOf(before).find(({ name }) => gone(name) && is(before, name));
-      if (service !== undefined) found.set(is, service);
+  const declaredHost = desired.hosts.find(host => host.address === address);
+  const servicesByLeftover = new Map<Leftover, NodeService>();
+  let newestVersion: CompiledHost | null = null;
+
+  for await (const version of earlierVersionsOfHost(generated, address)) {
+    newestVersion ??= version;
+    const removedServices = nodeServicesOf(version).filter(({ name }) => !declaresNode(declaredHost, name));
+
+    for (const leftover of leftovers) {
+      const service = removedServices.find(removed => isLeftoverOf(removed, leftover));
+      if (service !== undefined && !servicesByLeftover.has(leftover)) servicesByLeftover.set(leftover, service);
     }
-    if (found.size === wanted.length) break;
+    if (servicesByLeftover.size === leftovers.length) break;
   }
-  // Rows come before containers, and only a row shows the ports that were deployed.
-  const services = [
-    ...groupBy(
-      wanted.flatMap(is => found.get(is) ?? []),
-      ({ name }) => name,
-    ).values(),
-  ].map(([first]) => first);
-  if (last === null || services.length === 0) return null;
-  const be = services.filter(one => one.kind === 'be').sort((a, b) => a.name.localeCompare(b.name));
-  return asLeavingHost(last, now, { fe: services.find(one => one.kind === 'fe') ?? null, be });
+  if (newestVersion === null || servicesByLeftover.size === 0) return null;
+
+  // A service may have both a row and a container. The row comes first, and only it shows the ports that were deployed.
+  const matches = leftovers.flatMap(leftover => servicesByLeftover.get(leftover) ?? []);
+  const services = [...groupBy(matches, ({ name }) => name).values()].map(([first]) => first);
+
+  return asLeavingHost(newestVersion, declaredHost, {
+    fe: services.find(service => service.kind === 'fe') ?? null,
+    be: services.filter(service => service.kind === 'be').sort((a, b) => a.name.localeCompare(b.name)),
+  });
 }
 
 /** Yields the host as compiled at HEAD, then before each commit that removed one of its services, newest first. */
 async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
-  const parentsOf = async (filter: string): Promise<string[]> =>
-    (
-      await commitsChangingPath(
-        generated,
-        `${generatedHostFolderPath(address)}/starrocks-*.env`,
-        `--diff-filter=${filter}`,
-      )
-    ).map(commit => `${commit}^`);
+  const envFiles = `${generatedHostFolderPath(address)}/starrocks-*.env`;
+  const parentsOf = async (filter: 'D' | 'M'): Promise<string[]> => {
+    const commits = await commitsChangingPath(generated, envFiles, `--diff-filter=${filter}`);
+    return commits.map(commit => `${commit}^`);
+  };
+
   yield* hostAtCommits(generated, address, ['HEAD', ...(await parentsOf('D'))]);
-  // Its last ports may never have been deployed.
+  // The host's last ports may never have been deployed.
   yield* hostAtCommits(generated, address, await parentsOf('M'));
 }
 

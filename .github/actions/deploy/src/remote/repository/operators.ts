@@ -6,7 +6,7 @@ import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 
 export const OPERATORS_FILE = '.github/operators';
 
-/** The people who may change a cluster from GitHub, and who are told of its failures. */
+/** The people who may change a cluster from GitHub, and who are notified of its failures. */
 export interface Operators {
   readonly logins: readonly string[];
   /** Lines that hold more than user names, and so allow nobody. A workflow's token cannot read the members of a team. */
@@ -26,13 +26,16 @@ export function parseOperators(saved: string | Uint8Array): Operators {
   const ignoredLines: string[] = [];
   // The items below a key such as `former:` are not operators.
   let isBelowOtherKey = false;
+
   for (const written of decodeText(saved).split('\n')) {
     const line = written.replace(/#.*/s, '').trim();
     if (line.endsWith(':')) isBelowOtherKey = !YAML_HEAD.test(line);
+
     const names = isBelowOtherKey && BULLET.test(line) ? null : loginsOnLine(line);
     if (names === null) ignoredLines.push(line);
     for (const name of names ?? []) logins.set(name.toLowerCase(), name);
   }
+
   return { logins: [...logins.values()], ignoredLines };
 }
 
@@ -58,28 +61,33 @@ export function readOperators(top = '.'): Operators | null {
     stat(folder)?.isDirectory() ? readdirSync(join(top, folder)).map(name => posix.join(folder, name)) : [];
   const read = (path: string): Operators | null =>
     stat(path)?.isFile() ? parseOperators(readFileSync(join(top, path))) : null;
+
   // Look at the listing, because macOS and Windows would also open `OPERATORS`, which a runner does not.
-  const beside = pathsIn(posix.dirname(OPERATORS_FILE));
-  const list = beside.includes(OPERATORS_FILE) ? read(OPERATORS_FILE) : null;
+  const pathsBesideList = pathsIn(posix.dirname(OPERATORS_FILE));
+  const list = pathsBesideList.includes(OPERATORS_FILE) ? read(OPERATORS_FILE) : null;
   if (list !== null) return list;
+
   // A file in another folder, or with a longer name, may also be a runbook. It counts only if it holds nothing but names.
-  const holdsOnlyNames = (found: Operators | null): boolean =>
-    found !== null && found.logins.length > 0 && found.ignoredLines.length === 0;
+  const holdsOnlyNames = (operators: Operators | null): boolean =>
+    operators !== null && operators.logins.length > 0 && operators.ignoredLines.length === 0;
   const misnamedFile =
-    beside.find(path => isNamedLikeOperators(posix.basename(path))) ??
-    [...beside, ...pathsIn('.'), ...pathsIn('.github/workflows')].find(
+    pathsBesideList.find(path => isNamedLikeOperators(posix.basename(path))) ??
+    [...pathsBesideList, ...pathsIn('.'), ...pathsIn('.github/workflows')].find(
       path => /operator/i.test(path) && holdsOnlyNames(read(path)),
     );
+
   return misnamedFile === undefined ? null : { logins: [], ignoredLines: [], misnamedFile };
 }
 
 /** Returns a message for each mistake in the list. */
 export function mistakesInOperators(operators: Operators | null): string[] {
   const { ignoredLines = [], misnamedFile } = operators ?? {};
-  if (misnamedFile !== undefined)
+  if (misnamedFile !== undefined) {
     return [
       `${escapeControlCharacters(misnamedFile)} is not read, and allows nobody. The list must be the file ${OPERATORS_FILE}.`,
     ];
+  }
+
   return ignoredLines.map(
     line => `${OPERATORS_FILE}: ${JSON.stringify(line)} is not a user name, so this line allows nobody.`,
   );
@@ -92,4 +100,4 @@ export const humanOperators = (operators: Operators | null): string[] =>
   operators?.logins.filter(login => !isBotLogin(login)) ?? [];
 
 export const isOperator = ({ logins }: Operators, login: string): boolean =>
-  logins.some(one => one.toLowerCase() === login.toLowerCase());
+  logins.some(operator => operator.toLowerCase() === login.toLowerCase());

@@ -40,23 +40,32 @@ const HARMLESS = /^\.github\/actions\/deploy\/.*\.md$|^(clusters\/[^/]+\/)?gener
  * @throws DeployError E_GIT
  */
 export async function changedPrivilegedFiles(base: string, head: string | null): Promise<string[]> {
-  const pathspecs = PRIVILEGED_PATTERNS.map(one => (one.startsWith('/') ? one.slice(1) : `:(glob)**/${one}`));
-  const list = async (...words: string[]): Promise<string[]> => {
-    const { exitCode, stdout, stderr } = await runProgram('git', [...words, '--', ...pathspecs], {
-      cwd: currentRepositoryRoot(),
-    });
-    if (exitCode === 0)
-      return stdout.split('\0').filter(path => path !== '' && !HARMLESS.test(path) && !isClusterFile(path));
+  const diff = ['diff', '--name-only', '--no-renames', '--relative', '-z', base];
+  if (head !== null) return listPrivilegedFiles([...diff, head]);
+
+  const untracked = await listPrivilegedFiles(['ls-files', '--others', '--exclude-standard', '-z']);
+  const changed = await listPrivilegedFiles(diff);
+  return [...changed, ...untracked.filter(path => !isFileBrowserFile(path))].sort();
+}
+
+/** @param command the arguments of a git command that prints paths, each with a NUL after it */
+async function listPrivilegedFiles(command: readonly string[]): Promise<string[]> {
+  const pathspecs = PRIVILEGED_PATTERNS.map(pattern =>
+    pattern.startsWith('/') ? pattern.slice(1) : `:(glob)**/${pattern}`,
+  );
+
+  const { exitCode, stdout, stderr } = await runProgram('git', [...command, '--', ...pathspecs], {
+    cwd: currentRepositoryRoot(),
+  });
+  if (exitCode !== 0) {
     throw new DeployError({
       code: 'E_GIT',
       message: `git cannot list the changed files: ${stderr.trim()}`,
       hint: 'Check out the whole history (fetch-depth: 0).',
     });
-  };
-  const diff = ['diff', '--name-only', '--no-renames', '--relative', '-z', base];
-  if (head !== null) return list(...diff, head);
-  const added = await list('ls-files', '--others', '--exclude-standard', '-z');
-  return [...(await list(...diff)), ...added.filter(path => !isFileBrowserFile(path))].sort();
+  }
+
+  return stdout.split('\0').filter(path => path !== '' && !HARMLESS.test(path) && !isClusterFile(path));
 }
 
 /**

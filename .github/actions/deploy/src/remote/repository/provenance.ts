@@ -42,7 +42,8 @@ export async function readProvenance(
   deployed: readonly string[] = [],
 ): Promise<RunProvenance> {
   const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server } = env;
-  const head = git(folder, 'rev-parse', 'HEAD').then(found => found ?? '');
+  const head = git(folder, 'rev-parse', 'HEAD').then(commit => commit ?? '');
+
   if (repository !== undefined && id !== undefined) {
     return {
       repository,
@@ -51,18 +52,21 @@ export async function readProvenance(
       actor: actorOfAttempt(env),
     };
   }
+
   // Windows has USERNAME and COMPUTERNAME.
   const login = env['USER'] ?? env['LOGNAME'] ?? env['USERNAME'] ?? 'somebody';
   const computer = env['HOSTNAME'] || env['COMPUTERNAME'] || hostname();
   // Several people may share a login such as `ubuntu`.
   const user = env['GIT_AUTHOR_NAME'] || (await git(folder, 'config', 'user.name')) || login;
-  const [commit, origin, open] = await Promise.all([
+
+  const [commit, origin, status] = await Promise.all([
     head,
     git(folder, 'remote', 'get-url', 'origin'),
     deployed.length === 0 ? null : git(folder, 'status', '--porcelain', '--untracked-files=normal', '--', ...deployed),
   ]);
+
   const name = gitUrlRepository(origin ?? '') ?? '';
-  const uncommitted = open !== null && open !== '';
+  const uncommitted = status !== null && status !== '';
   return { repository: name, commit, run: `${user}@${computer}`, actor: user, uncommitted };
 }
 
@@ -80,17 +84,20 @@ export async function headOfMain(
     // Git must not prompt for a password here, so the program `true` is set to answer the prompt with nothing.
     const names = ['refs/heads/main', 'HEAD'];
     const lines = await git(folder, '-c', 'core.askPass=true', 'ls-remote', 'origin', ...names);
-    return names.map(name => new RegExp(`^(\\w+)\t${name}$`, 'm').exec(lines ?? '')?.[1]).find(Boolean) ?? null;
+    const commits = names.map(name => new RegExp(`^(\\w+)\t${name}$`, 'm').exec(lines ?? '')?.[1]);
+    return commits.find(Boolean) ?? null;
   }
+
   // The checkout leaves no credentials for git, so ask the API.
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
-  const read = (branch: string) =>
+  const readRef = (branch: string) =>
     github.get<{ readonly object: { readonly sha: string } }>(
       `git/ref/heads/${branch.split('/').map(encodeURIComponent).join('/')}`,
     );
-  const head = read('main').catch(async error => {
+
+  const head = readRef('main').catch(async error => {
     if (!(error instanceof GitHubError) || error.status !== 404) throw error;
-    return read((await github.get<{ readonly default_branch: string }>(`/repos/${repository}`)).default_branch);
+    return readRef((await github.get<{ readonly default_branch: string }>(`/repos/${repository}`)).default_branch);
   });
   return (await nullOnDeployError(head))?.object.sha ?? null;
 }
@@ -116,8 +123,11 @@ export async function assertSameRepoAndNewerCommit(
 ): Promise<void> {
   // A repository with the deployed commit in its history is the same one, even after a rename or a transfer.
   if (await hasDeployedCommit(folder, ours, marker)) return;
-  const [theirName, ourName] = [marker.repository.toLowerCase(), ours.repository.toLowerCase()];
-  if (theirName !== '' && ourName !== '' && theirName !== ourName) {
+
+  const theirName = marker.repository.toLowerCase();
+  const ourName = ours.repository.toLowerCase();
+  const isOtherRepository = theirName !== '' && ourName !== '' && theirName !== ourName;
+  if (isOtherRepository) {
     throw new DeployError({
       code: 'E_OTHER_REPOSITORY',
       host,
@@ -126,21 +136,23 @@ export async function assertSameRepoAndNewerCommit(
       hint: `Deploy from ${marker.repository}. If this repository replaces it, remove state/deployed.json from the machine's deploy_dir by hand.`,
     });
   }
+
   if (marker.commit === '' || ours.commit === '') return;
   if (await hasDeployedState()) return;
   const newest = await head();
   if (newest === ours.commit) return;
+
   const isInClone = isCommitId(marker.commit) && (await git(folder, 'cat-file', '-t', marker.commit)) !== null;
   const catchUp = isInClone
-    ? `Pull, or run \`${localCommand('git', 'merge', short(marker.commit))}\` if that commit is not merged yet.`
+    ? `Pull, or run \`${localCommand('git', 'merge', shortId(marker.commit))}\` if that commit is not merged yet.`
     : 'This clone lacks that commit. Fetch the whole history (fetch-depth: 0), and pull.';
+
+  const notHead = newest === null ? '' : `, nor is it the head of the default branch, which is ${shortId(newest)}`;
   throw new DeployError({
     code: 'E_NOT_A_DESCENDANT',
     host,
     step: 'plan',
-    message: `${host} runs commit ${short(marker.commit)} (${marker.run}), and ${short(ours.commit)} does not descend from it${
-      newest === null ? '' : `, nor is it the head of the default branch, which is ${short(newest)}`
-    }.`,
+    message: `${host} runs commit ${shortId(marker.commit)} (${marker.run}), and ${shortId(ours.commit)} does not descend from it${notHead}.`,
     hint: `${catchUp} Then run this again. To roll back, revert a commit. To discard that deploy, remove state/deployed.json from deploy_dir on each machine.`,
   });
 }
@@ -161,7 +173,8 @@ export async function describeUnmergedDeploy(
 ): Promise<string | null> {
   const { commit, run, time } = marker;
   if (!isCommitId(commit) || ours.commit === '' || (await hasDeployedCommit(generated, ours, marker))) return null;
-  const about = await Promise.all([
+
+  const branchAndSubject = await Promise.all([
     git(
       generated,
       'for-each-ref',
@@ -173,8 +186,9 @@ export async function describeUnmergedDeploy(
     ),
     git(generated, 'log', '-1', '--format="%s" by %an', commit),
   ]);
-  const known = about.filter(Boolean).join(': ');
-  return `commit ${short(commit)}${known && ` (${known})`}, which ${run} deployed on ${time.slice(0, 10)}`;
+
+  const details = branchAndSubject.filter(Boolean).join(': ');
+  return `commit ${shortId(commit)}${details && ` (${details})`}, which ${run} deployed on ${time.slice(0, 10)}`;
 }
 
-const short = (commit: string): string => commit.slice(0, 12);
+const shortId = (commit: string): string => commit.slice(0, 12);

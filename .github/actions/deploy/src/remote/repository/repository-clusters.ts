@@ -9,19 +9,22 @@ import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
  * @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE
  */
 export function repositoryClusters(top: string): ClusterLocation[] {
-  const all = findClusters(top);
-  checkClusterNamesDistinct(all);
-  for (const { clusterYamlPath } of all) checkAlone(clusterYamlPath);
-  return all;
+  const clusters = findClusters(top);
+
+  checkClusterNamesDistinct(clusters);
+  for (const { clusterYamlPath } of clusters) checkSingleClusterFile(clusterYamlPath);
+
+  return clusters;
 }
 
 /** Throws if both cluster.yaml and cluster.yml exist, because one of them would be ignored silently. */
-function checkAlone(file: string): void {
-  const other = file.replace(/yaml$/, 'yml');
-  if (other === file || !existsSync(other)) return;
+function checkSingleClusterFile(file: string): void {
+  const ymlFile = file.replace(/yaml$/, 'yml');
+  if (ymlFile === file || !existsSync(ymlFile)) return;
+
   throw new DeployError({
     code: 'E_CLUSTER_TWICE',
-    message: `${file} and ${other} are both there, and a cluster has one file. Nothing was done.`,
+    message: `${file} and ${ymlFile} are both there, and a cluster has one file. Nothing was done.`,
     hint: 'Delete the one that is not right.',
   });
 }
@@ -30,37 +33,41 @@ function checkAlone(file: string): void {
  * Checks that each cluster of a repository has a valid folder name, and that no two clusters have the same name.
  * @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE
  */
-export function checkClusterNamesDistinct(all: readonly ClusterLocation[]): void {
-  for (const { folderName } of all) if (folderName !== null) checkClusterFolderName(folderName);
-  for (const [index, one] of all.entries()) {
-    const same = ({ name, declaredName }: ClusterLocation): boolean =>
-      name === one.name || (declaredName !== null && declaredName === one.declaredName);
-    const other = all.slice(0, index).find(same);
-    if (other !== undefined) throw duplicateClusterError(other, one);
+export function checkClusterNamesDistinct(clusters: readonly ClusterLocation[]): void {
+  for (const { folderName } of clusters) {
+    if (folderName !== null) checkClusterFolderName(folderName);
+  }
+
+  for (const [index, cluster] of clusters.entries()) {
+    const hasSameName = ({ name, declaredName }: ClusterLocation): boolean =>
+      name === cluster.name || (declaredName !== null && declaredName === cluster.declaredName);
+    const namesake = clusters.slice(0, index).find(hasSameName);
+    if (namesake !== undefined) throw duplicateClusterError(namesake, cluster);
   }
 }
 
 /** Returns the cluster with this name. @throws DeployError E_UNKNOWN_CLUSTER, which lists the existing clusters */
-export function clusterNamed(name: string, all: readonly ClusterLocation[]): ClusterLocation {
-  const found = all.find(cluster => cluster.name === name);
-  if (found !== undefined) return found;
+export function clusterNamed(name: string, clusters: readonly ClusterLocation[]): ClusterLocation {
+  const named = clusters.find(cluster => cluster.name === name);
+  if (named !== undefined) return named;
+
   throw new DeployError({
     code: 'E_UNKNOWN_CLUSTER',
     message: `This repository has no cluster ${name === '' ? 'at its top' : JSON.stringify(name)}. Nothing was done.`,
-    hint: all.length === 0 ? 'It has no cluster.yaml.' : `Choose one: ${clusterListText(all)}.`,
+    hint: clusters.length === 0 ? 'It has no cluster.yaml.' : `Choose one: ${clusterListText(clusters)}.`,
   });
 }
 
 /** Returns how a printed command names the cluster of this file; null if its repository has no other cluster. */
 export function optionsThatNameCluster(clusterFile: string): ClusterOptions | null {
-  const all = findClusters(repositoryRootOf(clusterFile));
-  const own = all.find(({ clusterYamlPath }) => clusterYamlPath === clusterFile);
-  return own === undefined || all.length === 1 ? null : () => ['--cluster', own.name];
+  const clusters = findClusters(repositoryRootOf(clusterFile));
+  const own = clusters.find(({ clusterYamlPath }) => clusterYamlPath === clusterFile);
+  return own === undefined || clusters.length === 1 ? null : () => ['--cluster', own.name];
 }
 
 /** Lists the clusters with their files, for a message. */
-export const clusterListText = (all: readonly ClusterLocation[]): string =>
-  all.map(({ name, clusterYamlPath }) => `${name} (${clusterYamlPath})`).join(', ');
+export const clusterListText = (clusters: readonly ClusterLocation[]): string =>
+  clusters.map(({ name, clusterYamlPath }) => `${name} (${clusterYamlPath})`).join(', ');
 
 /**
  * Checks the name of a folder in `clusters/`. It becomes part of the GitHub environments `starrocks-NAME` and
@@ -70,6 +77,7 @@ export const clusterListText = (all: readonly ClusterLocation[]): string =>
  */
 export function checkClusterFolderName(folder: string): void {
   if (/^[a-z][a-z0-9-]{0,39}$/.test(folder) && !/(^|-)approval$/.test(folder)) return;
+
   throw new DeployError({
     code: 'E_CLUSTER_FOLDER',
     message: `clusters/${escapeControlCharacters(folder)} has a name that no cluster's folder can have.`,
@@ -81,9 +89,9 @@ export function checkClusterFolderName(folder: string): void {
  * Returns the error for two clusters with one name. They would overwrite each other's pull request comments and drift
  * issues, which are found by that name.
  */
-const duplicateClusterError = (one: ClusterLocation, other: ClusterLocation): DeployError =>
+const duplicateClusterError = (first: ClusterLocation, second: ClusterLocation): DeployError =>
   new DeployError({
     code: 'E_CLUSTER_TWICE',
-    message: `${one.clusterYamlPath} and ${other.clusterYamlPath} have the same name, ${one.name === other.name ? one.name : one.declaredName}.`,
+    message: `${first.clusterYamlPath} and ${second.clusterYamlPath} have the same name, ${first.name === second.name ? first.name : first.declaredName}.`,
     hint: 'Give the one that is not deployed yet another name: `cluster:` in its file, or its folder.',
   });

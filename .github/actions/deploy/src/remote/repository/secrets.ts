@@ -62,8 +62,11 @@ interface RunKind {
 function requiredVariablesOf({ mode, dryRun }: RunKind, cluster: ClusterJson): string[] | null {
   const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
   const { usesBucket, startsServices, appliesWholeClusterYaml } = VERB_DESCRIPTIONS[mode];
+
   if (usesBucket) return ofBackup;
-  return startsServices && !dryRun ? [...inConf, ...ofRegistry, ...(appliesWholeClusterYaml ? ofVolume : [])] : null;
+  if (!startsServices || dryRun) return null;
+
+  return [...inConf, ...ofRegistry, ...(appliesWholeClusterYaml ? ofVolume : [])];
 }
 
 /**
@@ -73,6 +76,7 @@ function requiredVariablesOf({ mode, dryRun }: RunKind, cluster: ClusterJson): s
 export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): string[] {
   const { ofVolume, ofBackup } = secretVariablesByUse(cluster);
   const { isPreview, appliesWholeClusterYaml, watchesDrift } = VERB_DESCRIPTIONS[run.mode];
+
   return [
     ...(cluster.password_env === null ? [] : [cluster.password_env]),
     ...(requiredVariablesOf(run, cluster) ?? []),
@@ -81,10 +85,11 @@ export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): str
   ];
 }
 
-/** Adds those without which a run works, but sees less: the nodes' secrets for a plan, and the bucket keys for `drift`. */
+/** Also returns the variables without which a run works, but sees less: the nodes' secrets for a plan, and the bucket keys for `drift`. */
 export function secretVariablesUsedBy(run: RunKind, cluster: ClusterJson): string[] {
   const { inConf, ofVolume } = secretVariablesByUse(cluster);
   const { isPreview, startsServices, watchesDrift } = VERB_DESCRIPTIONS[run.mode];
+
   return [
     ...secretVariablesNeededBy(run, cluster),
     ...(isPreview || startsServices ? inConf : []),
@@ -103,26 +108,32 @@ export function readServiceSecrets(
   env: ProcessEnvironment,
 ): Readonly<Record<string, string>> {
   const { inConf, ofVolume, ofBackup } = secretVariablesByUse(cluster);
-  const given = (name: string) => [name, readClusterSecret(name, cluster, env)] as const;
+  const readSecret = (name: string) => [name, readClusterSecret(name, cluster, env)] as const;
+
   const required = requiredVariablesOf(run, cluster);
-  if (required === null)
-    return Object.fromEntries([...inConf, ...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
-  const values = [...new Set(required)].map(given);
+  if (required === null) {
+    const optional = [...inConf, ...ofVolume, ...ofBackup].map(readSecret);
+    return Object.fromEntries(optional.filter(([, value]) => value !== ''));
+  }
+
+  const values = [...new Set(required)].map(readSecret);
   const missing = values.filter(([, value]) => value === '').map(([name]) => variableInUse(name, cluster, env));
-  const [first = ''] = missing;
   if (missing.length > 0) {
+    const [first = ''] = missing;
     throw new DeployError({
       code: 'E_SECRET_MISSING',
       message: `cluster.yaml reads secrets from ${missing.join(', ')}, but this run has no such environment variable.`,
       hint: `Set it; in a workflow, write \`${first}: \${{ secrets.${first} }}\` under \`env\` of the step that runs the Action.`,
     });
   }
+
   const { usesBucket } = VERB_DESCRIPTIONS[run.mode];
-  const long = values.find(([name, value]) => !usesBucket && inConf.includes(name) && /[\r\n\0]/.test(value));
-  if (long === undefined) return Object.fromEntries(values);
+  const multiLine = values.find(([name, value]) => !usesBucket && inConf.includes(name) && /[\r\n\0]/.test(value));
+  if (multiLine === undefined) return Object.fromEntries(values);
+
   throw new DeployError({
     code: 'E_INPUT',
-    message: `The secret in ${variableInUse(long[0], cluster, env)} has more than one line, which a conf file cannot hold.`,
+    message: `The secret in ${variableInUse(multiLine[0], cluster, env)} has more than one line, which a conf file cannot hold.`,
     hint: 'Put a secret of several lines into a file on the machines, and name that under `fe_files`.',
   });
 }

@@ -20,10 +20,11 @@ export function desiredAndDeployedFileReaders(
   const declaredText: MachineFileReader = (address, path) => filesByHost.get(address)?.get(path)?.toString('utf8');
   const deployedText: MachineFileReader = (address, path) => {
     const machine = hosts[address];
-    return machine?.known === true
-      ? (machine.value.differing_file_texts?.[path] ?? declaredText(address, path))
-      : undefined;
+    if (machine?.known !== true) return undefined;
+
+    return machine.value.differing_file_texts?.[path] ?? declaredText(address, path);
   };
+
   return { declaredText, deployedText };
 }
 
@@ -45,22 +46,16 @@ export function diffSettingsAgainstMachines(
   const { cluster, digests: recordedDigests = new Map() } = desired;
   const { hosts } = world;
   const { declaredText, deployedText: textInPlace } = desiredAndDeployedFileReaders(desired, world);
-  const deployedText: MachineFileReader = (address, path) =>
-    findReachedMachine(hosts, address)?.edited_files?.find(file => file.path === path && file.current_text !== null)
-      ?.uploaded_text ?? textInPlace(address, path);
-  const changed = cluster.hosts.flatMap(({ address, files: declared }) =>
-    declared.flatMap(({ path, service }) => {
-      const [before, after] =
-        service === null || !isKeyValueFile(path) ? [] : [deployedText(address, path), declaredText(address, path)];
-      const change =
-        before === undefined || after === undefined ? '' : describeFileChanges(path, cluster.version, before, after);
-      return change === '' ? [] : [[`${address}/${path}`, change] as const];
-    }),
-  );
+  const deployedText: MachineFileReader = (address, path) => {
+    const editedFiles = findReachedMachine(hosts, address)?.edited_files;
+    const edited = editedFiles?.find(file => file.path === path && file.current_text !== null);
+    return edited?.uploaded_text ?? textInPlace(address, path);
+  };
   const runningMemoryLimit = (address: string, { name }: { readonly name: string }): number =>
     findNodeContainer(hosts, nodeKey(address, name))?.memory_limit_bytes ?? 0;
+
   return {
-    change_texts_by_conf: Object.fromEntries(changed),
+    change_texts_by_conf: describeKeyValueFileChanges(cluster, declaredText, deployedText),
     journal_skipping_by_fe: findJournalSkippingChanges(cluster, { declaredText, deployedText: textInPlace }, { hosts }),
     definition_changes_by_node: describeContainerDefinitionChanges(cluster.hosts, { declaredText, deployedText }),
     live_changes_by_node: findLiveSettingChanges(cluster, { declaredText, deployedText, recordedDigests }, { hosts }),
@@ -70,4 +65,28 @@ export function diffSettingsAgainstMachines(
       { hosts },
     ),
   };
+}
+
+/** Returns a description of each conf or env file that changes, by `address/path`. */
+function describeKeyValueFileChanges(
+  cluster: DesiredState['cluster'],
+  declaredText: MachineFileReader,
+  deployedText: MachineFileReader,
+): Record<string, string> {
+  const changes: Record<string, string> = {};
+
+  for (const { address, files } of cluster.hosts) {
+    for (const { path, service } of files) {
+      if (service === null || !isKeyValueFile(path)) continue;
+
+      const before = deployedText(address, path);
+      const after = declaredText(address, path);
+      if (before === undefined || after === undefined) continue;
+
+      const change = describeFileChanges(path, cluster.version, before, after);
+      if (change !== '') changes[`${address}/${path}`] = change;
+    }
+  }
+
+  return changes;
 }

@@ -12,9 +12,11 @@ export async function countUncommittedFiles(folder: string, paths: readonly stri
   // git exits with 128 for every fatal error, so only its English text tells them apart.
   const env = { ...process.env, LC_ALL: 'C' };
   const words = ['status', '--porcelain', '--untracked-files=normal', '--', ...paths];
+
   const { exitCode, stdout, stderr } = await runProgram('git', words, { cwd: folder, env });
   if (exitCode === 0) return stdout.split('\n').filter(line => line !== '').length;
   if (stderr.includes('not a git repository')) return null;
+
   throw new DeployError({
     code: 'E_GIT',
     message: `git cannot read this repository: ${stderr.trim().split('\n')[0]}`,
