@@ -43,11 +43,12 @@ export const fetchProtectionOfMain = async (github: GitHub): Promise<BranchProte
 
 /** Whether a code owner must have approved the very commit that is merged. Otherwise anybody can push after the approval. */
 export function requiresCodeOwnerReview(rules: readonly BranchRule[], protection: BranchProtection = {}): boolean {
-  const given = rules.flatMap(({ parameters }) => parameters ?? []);
+  const parametersOfRules = rules.flatMap(({ parameters }) => parameters ?? []);
   const { require_code_owner_reviews = false, dismiss_stale_reviews = false } =
     protection.required_pull_request_reviews ?? {};
-  return (
-    (require_code_owner_reviews || given.some(one => one.require_code_owner_review)) &&
-    (dismiss_stale_reviews || given.some(one => one.dismiss_stale_reviews_on_push))
-  );
+
+  const needsCodeOwner = require_code_owner_reviews || parametersOfRules.some(rule => rule.require_code_owner_review);
+  const dismissesStaleReviews =
+    dismiss_stale_reviews || parametersOfRules.some(rule => rule.dismiss_stale_reviews_on_push);
+  return needsCodeOwner && dismissesStaleReviews;
 }

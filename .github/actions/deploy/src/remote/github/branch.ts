@@ -20,25 +20,30 @@ export async function commitToBranch(
   github: GitHub,
   { branch, parentSha, message, files }: BranchCommit,
 ): Promise<void> {
-  const tree = [];
-  for (const { path, mode, text } of files) {
-    const entry = { path, mode, type: 'blob' };
-    if (text === null) tree.push({ ...entry, sha: null });
-    else if (text.length < MAX_INLINE_LENGTH) tree.push({ ...entry, content: text });
-    else {
-      const content = Buffer.from(text).toString('base64');
-      tree.push({ ...entry, sha: (await github.post<Sha>('git/blobs', { content, encoding: 'base64' })).sha });
-    }
-  }
-  const made = await github.post<Sha>('git/trees', { base_tree: parentSha, tree });
+  const entries = [];
+  for (const file of files) entries.push(await treeEntryFor(github, file));
+
+  const tree = await github.post<Sha>('git/trees', { base_tree: parentSha, tree: entries });
   const commit = await github.post<Sha>('git/commits', {
-    message: `${message}\n\n${treeTrailer(made)}`,
-    tree: made.sha,
+    message: `${message}\n\n${treeTrailer(tree)}`,
+    tree: tree.sha,
     parents: [parentSha],
   });
-  const there = (await fetchBranchTip(github, branch)) !== null;
-  if (there) await github.patch(`git/refs/heads/${branch}`, { sha: commit.sha, force: true });
+
+  const branchExists = (await fetchBranchTip(github, branch)) !== null;
+  if (branchExists) await github.patch(`git/refs/heads/${branch}`, { sha: commit.sha, force: true });
   else await github.post('git/refs', { ref: `refs/heads/${branch}`, sha: commit.sha });
+}
+
+/** Uploads the file first if it is large. */
+async function treeEntryFor(github: GitHub, { path, mode, text }: CommitFile): Promise<object> {
+  const entry = { path, mode, type: 'blob' };
+  if (text === null) return { ...entry, sha: null };
+  if (text.length < MAX_INLINE_LENGTH) return { ...entry, content: text };
+
+  const content = Buffer.from(text).toString('base64');
+  const blob = await github.post<Sha>('git/blobs', { content, encoding: 'base64' });
+  return { ...entry, sha: blob.sha };
 }
 
 /** Marks a commit as ours. The author would not: an amended commit keeps it, and a personal token writes as its owner. */
@@ -52,6 +57,7 @@ export const fetchBranchTip = async (github: GitHub, branch: string): Promise<st
 export async function hasWorkOfOthers(github: GitHub, branch: string, last: Pull | null): Promise<boolean> {
   const tip = await fetchBranchTip(github, branch);
   if (tip === null || (last?.merged_at && last.head.sha === tip)) return false;
+
   const { message, tree } = await github.get<{ readonly message: string; readonly tree: Sha }>(`git/commits/${tip}`);
   return !message.includes(treeTrailer(tree));
 }
@@ -79,17 +85,21 @@ export async function lastPullRequest(github: GitHub, owner: string, branch: str
   return last ?? null;
 }
 
-/** @returns its number @throws DeployError E_GITHUB… */
+/**
+ * Opens a pull request, and returns its number.
+ * @throws DeployError E_GITHUB, E_GITHUB_FORBIDDEN
+ */
 export async function openPullRequest(
   github: GitHub,
   pull: PullRequestText & { readonly head: string; readonly base: string },
 ): Promise<number> {
-  const made = await github.post<Pull>('pulls', pull).catch(error => {
+  const opened = await github.post<Pull>('pulls', pull).catch(error => {
     if (!(error instanceof GitHubError) || error.status !== 403) throw error;
     throw new DeployError({
       ...error.problem,
       hint: `In the settings of the repository, under Actions, General, allow GitHub Actions to create pull requests. Or open it from the branch ${pull.head} yourself.`,
     });
   });
-  return made.number;
+
+  return opened.number;
 }

@@ -54,6 +54,7 @@ interface GitHubRefusal {
 export class GitHubError extends DeployError {
   /** null if there was no answer. */
   readonly status: number | null;
+
   constructor(refusal: GitHubRefusal) {
     const { methodAndPath, status, gitHubMessage } = refusal;
     super({
@@ -93,51 +94,29 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
     socketTimeout: 30_000,
   });
   const url = (path: string) => (path.startsWith('/') ? `${apiUrl}${path}` : `${apiUrl}/repos/${repository}/${path}`);
-  let patience = MAX_RATE_LIMIT_WAIT_SECONDS;
-  let waiting: Promise<void> | null = null;
-  /**
-   * Waits for a rate limit to end and returns true; returns false at once if the wait would exceed the time that is
-   * left.
-   */
-  const sitOut = async (seconds: number): Promise<boolean> => {
-    // Parallel requests meet the same limit and share one wait.
-    if (waiting === null) {
-      if (seconds > patience) return false;
-      patience -= seconds;
-      waiting = sleep(seconds).finally(() => {
-        waiting = null;
-      });
-    }
-    await waiting;
-    return true;
-  };
-  const ask = async <T>(verb: string, path: string, body?: unknown): Promise<T> => {
-    const request = `${verb} ${path}`;
+  const waitForRateLimit = rateLimitWaiter(sleep);
+
+  const request = async <T>(verb: string, path: string, body?: unknown): Promise<T> => {
+    const methodAndPath = `${verb} ${path}`;
+
     for (;;) {
       const answer = await send(client, verb, url(path), body).catch(error => {
-        throw new GitHubError({
-          methodAndPath: request,
-          status: null,
-          gitHubMessage: String(error),
-          rateLimitMinutes: null,
-        });
+        throw new GitHubError({ methodAndPath, status: null, gitHubMessage: String(error), rateLimitMinutes: null });
       });
       const { status } = answer;
       if (status >= 200 && status < 300) return answer.body as T;
+
       const gitHubMessage = errorMessageOf(answer);
-      const pause = rateLimitWaitSeconds({ ...answer, gitHubMessage }, Date.now());
-      if (pause === null)
-        throw new GitHubError({ methodAndPath: request, status, gitHubMessage, rateLimitMinutes: null });
-      if (!(await sitOut(pause)))
-        throw new GitHubError({
-          methodAndPath: request,
-          status,
-          gitHubMessage,
-          rateLimitMinutes: Math.ceil(pause / 60),
-        });
+      const waitSeconds = rateLimitWaitSeconds({ ...answer, gitHubMessage }, Date.now());
+      const hasWaited = waitSeconds !== null && (await waitForRateLimit(waitSeconds));
+      if (hasWaited) continue;
+
+      const rateLimitMinutes = waitSeconds === null ? null : Math.ceil(waitSeconds / 60);
+      throw new GitHubError({ methodAndPath, status, gitHubMessage, rateLimitMinutes });
     }
   };
-  const get = <T>(path: string) => ask<T>('GET', path);
+  const get = <T>(path: string) => request<T>('GET', path);
+
   return {
     get,
     find: <T>(path: string) =>
@@ -146,16 +125,40 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
         throw error;
       }),
     list: async <T>(path: string) => {
-      const all: T[] = [];
+      const items: T[] = [];
       for (let page = 1; page <= MAX_PAGES; page += 1) {
-        const some = await get<T[]>(`${path}${path.includes('?') ? '&' : '?'}per_page=${PER_PAGE}&page=${page}`);
-        all.push(...some);
-        if (some.length < PER_PAGE) break;
+        const pageItems = await get<T[]>(`${path}${path.includes('?') ? '&' : '?'}per_page=${PER_PAGE}&page=${page}`);
+        items.push(...pageItems);
+        if (pageItems.length < PER_PAGE) break;
       }
-      return all;
+      return items;
     },
-    post: (path, body) => ask('POST', path, body),
-    patch: (path, body) => ask('PATCH', path, body),
+    post: (path, body) => request('POST', path, body),
+    patch: (path, body) => request('PATCH', path, body),
+  };
+}
+
+/**
+ * Returns a function that waits for a rate limit to end and returns true. That function returns false at once if all
+ * waits together would exceed MAX_RATE_LIMIT_WAIT_SECONDS.
+ */
+function rateLimitWaiter(sleep: (seconds: number) => Promise<void>): (seconds: number) => Promise<boolean> {
+  let secondsLeft = MAX_RATE_LIMIT_WAIT_SECONDS;
+  let currentWait: Promise<void> | null = null;
+
+  return async seconds => {
+    // Parallel requests meet the same limit and share one wait.
+    if (currentWait === null) {
+      if (seconds > secondsLeft) return false;
+
+      secondsLeft -= seconds;
+      currentWait = sleep(seconds).finally(() => {
+        currentWait = null;
+      });
+    }
+
+    await currentWait;
+    return true;
   };
 }
 
@@ -176,10 +179,10 @@ async function send(client: HttpClient, verb: string, url: string, body: unknown
   const response = await client.request(verb, url, body === undefined ? null : JSON.stringify(body));
   const text = await response.readBody();
   const { statusCode: status = 0, headers } = response.message;
-  return { status, headers, body: parsed(text) };
+  return { status, headers, body: parseJsonOrKeepText(text) };
 }
 
-function parsed(text: string): unknown {
+function parseJsonOrKeepText(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -190,8 +193,9 @@ function parsed(text: string): unknown {
 /** Returns the message and the errors that explain it: `Validation Failed: body is too long`. */
 function errorMessageOf({ body }: Answer): string {
   if (typeof body !== 'object' || body === null) return String(body);
+
   const { message, errors } = body as { readonly message?: unknown; readonly errors?: unknown };
-  const reasons = (Array.isArray(errors) ? errors : []).map(one => String(one?.message ?? one?.code ?? one));
+  const reasons = (Array.isArray(errors) ? errors : []).map(error => String(error?.message ?? error?.code ?? error));
   return [String(message ?? 'no reason given'), ...reasons].join(': ');
 }
 
@@ -210,12 +214,12 @@ export const fetchTokenAccount = (github: GitHub): Promise<GitHubAuthor | null> 
 /**
  * Returns a test for whether a comment or issue was written by this tool's account. The hidden marker in our texts is
  * no proof, because anybody can copy it.
- * @param me null for a workflow's token, for which any bot counts as ours
+ * @param account null for a workflow's token, for which any bot counts as ours
  */
 export const matchesOwnGitHubAccount =
-  (me: GitHubAuthor | null) =>
+  (account: GitHubAuthor | null) =>
   (author: GitHubAuthor | null): boolean =>
-    author !== null && (me === null ? author.type === 'Bot' : author.login === me.login);
+    author !== null && (account === null ? author.type === 'Bot' : author.login === account.login);
 
 interface RefusedResponse {
   readonly status: number;
@@ -236,13 +240,16 @@ const DEFAULT_WAIT_SECONDS = 60;
  */
 function rateLimitWaitSeconds({ status, headers, gitHubMessage }: RefusedResponse, now: number): number | null {
   if (status !== 403 && status !== 429) return null;
-  const after = integerHeader(headers['retry-after']);
-  if (after !== null) return Math.max(1, after);
+
+  const retryAfter = integerHeader(headers['retry-after']);
+  if (retryAfter !== null) return Math.max(1, retryAfter);
+
   if (headers['x-ratelimit-remaining'] === '0') {
     const reset = integerHeader(headers['x-ratelimit-reset']);
     // Wait one extra second, because the rate limit still applies during the second that the reset time names.
     return reset === null ? DEFAULT_WAIT_SECONDS : Math.max(1, Math.ceil(reset - now / 1000) + 1);
   }
+
   return status === 429 || /rate limit/i.test(gitHubMessage) ? DEFAULT_WAIT_SECONDS : null;
 }
 

@@ -23,6 +23,7 @@ export async function upsertComment(
 ): Promise<CommentUpsertResult> {
   const updated = await updateComment(github, pull, marker, body);
   if (updated !== null) return updated;
+
   await github.post(`issues/${pull}/comments`, { body });
   return 'created';
 }
@@ -34,14 +35,17 @@ export async function updateComment(
   marker: string,
   body: string,
 ): Promise<'updated' | 'unchanged' | null> {
-  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(rethrowAsOutdatedCommentError);
-  const marked = all.filter(comment => comment.body?.startsWith(marker) === true);
-  const ours = marked.length === 0 ? () => false : matchesOwnGitHubAccount(await fetchTokenAccount(github));
-  const [there] = marked.filter(comment => ours(comment.user));
-  if (there === undefined) return null;
-  if (there.body === body) return 'unchanged';
-  await github.patch(`issues/comments/${there.id}`, { body }).catch(error => {
-    throw oldPlan('still shows the plan of an earlier commit', error);
+  const comments = await github.list<Comment>(`issues/${pull}/comments`).catch(rethrowAsOutdatedCommentError);
+  const marked = comments.filter(comment => comment.body?.startsWith(marker) === true);
+  if (marked.length === 0) return null;
+
+  const isOwnAccount = matchesOwnGitHubAccount(await fetchTokenAccount(github));
+  const ownComment = marked.find(comment => isOwnAccount(comment.user));
+  if (ownComment === undefined) return null;
+  if (ownComment.body === body) return 'unchanged';
+
+  await github.patch(`issues/comments/${ownComment.id}`, { body }).catch(error => {
+    throw oldPlanError('still shows the plan of an earlier commit', error);
   });
   return 'updated';
 }
@@ -52,16 +56,17 @@ export async function updateComment(
  */
 export function rethrowAsOutdatedCommentError(error: unknown): never {
   if (error instanceof GitHubError && error.problem.code === 'E_GITHUB_FORBIDDEN') throw error;
-  throw oldPlan('may still show the plan of an earlier commit', error);
+  throw oldPlanError('may still show the plan of an earlier commit', error);
 }
 
-function oldPlan(what: string, error: unknown): unknown {
+function oldPlanError(state: string, error: unknown): unknown {
   if (!(error instanceof GitHubError)) return error;
+
   const { message, hint } = error.problem;
   return new DeployError({
     code: 'E_OLD_PLAN',
     step: 'github',
-    message: `The comment on this pull request ${what}. ${message}`,
+    message: `The comment on this pull request ${state}. ${message}`,
     hint: `The plan of this commit is in the job summary. ${hint}`,
   });
 }
@@ -106,49 +111,55 @@ export async function syncIssue(
   text: (before: IssueText | null) => IssueText | null,
   farewell: string,
 ): Promise<IssueSyncResult> {
-  const there = await find(github, marker);
-  const open = there?.state === 'open';
-  const wanted = text(open ? { title: there.title, body: there.body ?? '' } : null);
-  if (wanted === null) {
-    if (!open) return 'none';
-    await github.post(`issues/${there.number}/comments`, { body: farewell });
-    await github.patch(`issues/${there.number}`, { state: 'closed', state_reason: 'completed' });
+  const issue = await findOwnIssue(github, marker);
+  const isOpen = issue?.state === 'open';
+  const newText = text(isOpen ? { title: issue.title, body: issue.body ?? '' } : null);
+
+  if (newText === null) {
+    if (!isOpen) return 'none';
+    await github.post(`issues/${issue.number}/comments`, { body: farewell });
+    await github.patch(`issues/${issue.number}`, { state: 'closed', state_reason: 'completed' });
     return 'closed';
   }
-  const { alert, ...content } = wanted;
-  const { number } = there ?? (await github.post<Issue>('issues', { ...content, labels: [LABEL] }));
-  const result = there === undefined ? 'opened' : await updateIssue(github, there, content);
+
+  const { alert, ...content } = newText;
+  const { number } = issue ?? (await github.post<Issue>('issues', { ...content, labels: [LABEL] }));
+  const result = issue === undefined ? 'opened' : await updateIssue(github, issue, content);
   if (alert === undefined) return result;
+
   await github.post(`issues/${number}/comments`, { body: alert.comment });
   await github.patch(`issues/${number}`, { body: alert.bodyAfter });
   return result === 'unchanged' ? 'updated' : result;
 }
 
-async function updateIssue(github: GitHub, there: Issue, wanted: IssueText): Promise<IssueSyncResult> {
-  const open = there.state === 'open';
-  if (!there.labels.some(({ name }) => name === LABEL)) {
-    await github.post(`issues/${there.number}/labels`, { labels: [LABEL] });
+async function updateIssue(github: GitHub, issue: Issue, newText: IssueText): Promise<IssueSyncResult> {
+  const isOpen = issue.state === 'open';
+  if (!issue.labels.some(({ name }) => name === LABEL)) {
+    await github.post(`issues/${issue.number}/labels`, { labels: [LABEL] });
   }
-  if (open && there.body === wanted.body && there.title === wanted.title) return 'unchanged';
-  await github.patch(`issues/${there.number}`, { ...wanted, state: 'open' });
-  return open ? 'updated' : 'reopened';
+
+  if (isOpen && issue.body === newText.body && issue.title === newText.title) return 'unchanged';
+  await github.patch(`issues/${issue.number}`, { ...newText, state: 'open' });
+  return isOpen ? 'updated' : 'reopened';
 }
 
 /**
  * Finds this tool's issue whose text begins with `marker`: the open one, or else the newest. Searches by label first,
  * then by author.
  */
-async function find(github: GitHub, marker: string): Promise<Issue | undefined> {
-  const me = await fetchTokenAccount(github);
-  const ours = matchesOwnGitHubAccount(me);
-  const creator = encodeURIComponent(me?.login ?? WORKFLOW_BOT);
+async function findOwnIssue(github: GitHub, marker: string): Promise<Issue | undefined> {
+  const account = await fetchTokenAccount(github);
+  const isOwnAccount = matchesOwnGitHubAccount(account);
+  const creator = encodeURIComponent(account?.login ?? WORKFLOW_BOT);
+
   for (const filter of [`labels=${LABEL}`, `creator=${creator}`]) {
-    const all = await github.list<Issue>(`issues?state=all&${filter}&sort=created&direction=asc`);
-    const mine = all.filter(
-      issue => issue.pull_request === undefined && issue.body?.startsWith(marker) === true && ours(issue.user),
+    const issues = await github.list<Issue>(`issues?state=all&${filter}&sort=created&direction=asc`);
+    const ownIssues = issues.filter(
+      issue => issue.pull_request === undefined && issue.body?.startsWith(marker) === true && isOwnAccount(issue.user),
     );
-    const found = mine.find(issue => issue.state === 'open') ?? mine.at(-1);
-    if (found !== undefined) return found;
+    const ownIssue = ownIssues.find(issue => issue.state === 'open') ?? ownIssues.at(-1);
+    if (ownIssue !== undefined) return ownIssue;
   }
+
   return undefined;
 }

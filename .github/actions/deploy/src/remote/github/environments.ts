@@ -33,11 +33,16 @@ export async function fetchApprovers(github: GitHub, runId: string, environment:
   // A workflow of the user's own may have an environment of any name.
   const isOfOtherCluster = (name: string): boolean =>
     /^starrocks(-|$)/i.test(name) && !own.includes(name.toLowerCase());
+
+  const reviews = await github.get<DeploymentReview[]>(`actions/runs/${runId}/approvals`);
+
   const approvers = new Set<string>();
-  for (const { state, user, environments } of await github.get<DeploymentReview[]>(`actions/runs/${runId}/approvals`))
+  for (const { state, user, environments } of reviews) {
     for (const { name } of environments) {
       if (state !== 'approved' || isOfOtherCluster(name)) continue;
       if (hasRequiredReviewers(await fetchEnvironment(github, name))) approvers.add(user.login);
     }
+  }
+
   return [...approvers];
 }

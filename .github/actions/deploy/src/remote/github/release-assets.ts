@@ -23,15 +23,16 @@ export interface ReleaseLocation {
 
 /** Reads `[HOST/]OWNER/REPOSITORY[@TAG]`; null for any other text. */
 export function parseReleaseLocation(source: string, env: ProcessEnvironment): ReleaseLocation | null {
-  const named = /^(?:([\w-]+(?:\.[\w-]+)+(?::\d+)?)\/)?(\w[\w.-]*\/[\w.-]+)(?:@([\w.+-]+))?$/.exec(source);
-  if (named === null) return null;
-  const [, host = defaultGitHubServer(env), repository = '', tag = null] = named;
+  const match = /^(?:([\w-]+(?:\.[\w-]+)+(?::\d+)?)\/)?(\w[\w.-]*\/[\w.-]+)(?:@([\w.+-]+))?$/.exec(source);
+  if (match === null) return null;
+
+  const [, host = defaultGitHubServer(env), repository = '', tag = null] = match;
   return { host, repository, tag };
 }
 
 /** Returns the digest of a file in the text of a SHA256SUMS, in lower case; null if it has none. */
 export function digestInChecksums(sums: string, name: string): string | null {
-  const line = sums.split('\n').find(one => one.trim().split(/\s+\*?/)[1] === name);
+  const line = sums.split('\n').find(entry => entry.trim().split(/\s+\*?/)[1] === name);
   return /^[0-9a-f]{64}/i.exec(line?.trim() ?? '')?.[0].toLowerCase() ?? null;
 }
 
@@ -48,6 +49,7 @@ export async function downloadRelease(
   const download = await openRelease(location, env, 60_000);
   const sums = await download(...CHECKSUMS);
   const packed = await download('package', /^starrocks-ha-[\w.-]+\.tgz$/);
+
   const tarball = join(folder, packed.name);
   writeFileSync(tarball, packed.bytes);
   return { tarballPath: tarball, checksumsText: sums.bytes.toString() };
@@ -61,7 +63,10 @@ export async function fetchChecksums(location: ReleaseLocation, env: ProcessEnvi
 
 const CHECKSUMS = ['SHA256SUMS', /^SHA256SUMS$/] as const;
 
-type DownloadAsset = (what: string, name: RegExp) => Promise<{ readonly name: string; readonly bytes: Buffer }>;
+type DownloadAsset = (
+  description: string,
+  namePattern: RegExp,
+) => Promise<{ readonly name: string; readonly bytes: Buffer }>;
 
 async function openRelease(
   { host, repository, tag }: ReleaseLocation,
@@ -70,25 +75,31 @@ async function openRelease(
 ): Promise<DownloadAsset> {
   const token = tokenForServer(host, env);
   const client = new HttpClient('starrocks-ha', [], { allowRetries: true, maxRetries: 3, socketTimeout: timeoutMs });
+
   const get = async (url: string, accept: string): Promise<Buffer> => {
     const headers = { Accept: accept, ...(token ? { Authorization: `Bearer ${token}` } : {}) };
     const answer = await client.get(url, headers).catch(error => {
-      throw failed(`${url} cannot be reached: ${error instanceof Error ? error.message : error}`);
+      throw noReleaseError(`${url} cannot be reached: ${error instanceof Error ? error.message : error}`);
     });
+
     const { statusCode } = answer.message;
-    if (statusCode === 404)
-      throw failed(`${host} shows ${tag === null ? 'no release' : `no release ${tag}`} of ${repository}`);
-    if (statusCode !== 200) throw failed(`GitHub answered ${url} with ${statusCode}`);
+    if (statusCode === 404) {
+      throw noReleaseError(`${host} shows ${tag === null ? 'no release' : `no release ${tag}`} of ${repository}`);
+    }
+    if (statusCode !== 200) throw noReleaseError(`GitHub answered ${url} with ${statusCode}`);
     return (await answer.readBodyBuffer?.()) ?? Buffer.alloc(0);
   };
+
   const path = `${apiUrlOfServer(host, env)}/repos/${repository}/releases/${tag === null ? 'latest' : `tags/${tag}`}`;
   const release = parseJson((await get(path, 'application/vnd.github+json')).toString()) as ReleaseAnswer | undefined;
   // The login page of a proxy also comes with 200.
-  if (!Array.isArray(release?.assets)) throw failed(`${path} did not answer with a release`);
-  return async (what, wanted) => {
-    const found = release.assets.find(({ name }) => wanted.test(name));
-    if (found === undefined) throw failed(`The release ${release.tag_name} of ${repository} has no ${what}`);
-    return { name: found.name, bytes: await get(found.url, 'application/octet-stream') };
+  if (!Array.isArray(release?.assets)) throw noReleaseError(`${path} did not answer with a release`);
+
+  return async (description, namePattern) => {
+    const asset = release.assets.find(({ name }) => namePattern.test(name));
+    if (asset === undefined)
+      throw noReleaseError(`The release ${release.tag_name} of ${repository} has no ${description}`);
+    return { name: asset.name, bytes: await get(asset.url, 'application/octet-stream') };
   };
 }
 
@@ -105,8 +116,8 @@ export class NoReleaseError extends DeployError {
   }
 }
 
-const failed = (what: string): NoReleaseError =>
+const noReleaseError = (reason: string): NoReleaseError =>
   new NoReleaseError(
-    `${what}.`,
+    `${reason}.`,
     `${RELEASE_SOURCE_HINT} The URL of a git repository gives its newest commit. A private repository needs a token in GH_TOKEN.`,
   );

@@ -37,7 +37,7 @@ export async function fetchRepositoryFeatures(
 ): Promise<RepositoryFeatures> {
   const { name, default_branch, visibility, has_issues, owner } = await github.get<Repository>(`/repos/${repository}`);
   const organization = owner.type === 'Organization' ? owner.login : null;
-  const known = {
+  const features = {
     organization,
     name,
     defaultBranch: default_branch,
@@ -45,11 +45,15 @@ export async function fetchRepositoryFeatures(
     hasIssues: has_issues,
     hasHostedRunners: isHostedByGitHub(server),
   };
-  if (visibility !== 'private' || server !== 'github.com') return { ...known, hasProtection: true, hasReviewers: true };
-  if (await isOnFreePlan(github)) return { ...known, hasProtection: false, hasReviewers: false };
-  if (organization === null) return { ...known, hasProtection: true, hasReviewers: false };
+
+  if (visibility !== 'private' || server !== 'github.com')
+    return { ...features, hasProtection: true, hasReviewers: true };
+  if (await isOnFreePlan(github)) return { ...features, hasProtection: false, hasReviewers: false };
+  if (organization === null) return { ...features, hasProtection: true, hasReviewers: false };
+
   const plan = (await nullOnDeployError(github.get<{ plan?: { name: string } }>(`/orgs/${organization}`)))?.plan?.name;
-  return { ...known, hasProtection: true, hasReviewers: plan === 'enterprise' || (plan === 'team' ? false : null) };
+  if (plan === 'enterprise') return { ...features, hasProtection: true, hasReviewers: true };
+  return { ...features, hasProtection: true, hasReviewers: plan === 'team' ? false : null };
 }
 
 /** Only an owner may read the plan, but GitHub offers the upgrade to every token that asks for rules. */

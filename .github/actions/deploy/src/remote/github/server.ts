@@ -14,9 +14,11 @@ export const isHostedByGitHub = (host: string): boolean => host === GITHUB || ho
 export function gitUrlHost(url: string): string | null {
   const text = url.trim().replace(/^git\+/, '');
   const [, scheme, ofUrl] = /^(https?|ssh|git):\/\/(?:[^/@]*@)?([^/]+)\//i.exec(text) ?? [];
-  const found = ofUrl ?? /^(?:[^/@:]+@)?([^/:]{2,}):(?!\/\/)/.exec(text)?.[1];
-  if (found === undefined) return null;
-  const host = (/^http/i.test(scheme ?? '') ? found : found.replace(/:\d+$/, '')).toLowerCase();
+  const authority = ofUrl ?? /^(?:[^/@:]+@)?([^/:]{2,}):(?!\/\/)/.exec(text)?.[1];
+  if (authority === undefined) return null;
+
+  const keepsPort = /^http/i.test(scheme ?? '');
+  const host = (keepsPort ? authority : authority.replace(/:\d+$/, '')).toLowerCase();
   return /^(www|ssh)\.github\.com$/.test(host) ? GITHUB : host;
 }
 
@@ -34,8 +36,10 @@ const serverOfRun = (env: ProcessEnvironment): string | null => {
 export const defaultGitHubServer = (env: ProcessEnvironment): string => serverOfRun(env) ?? GITHUB;
 
 export function apiUrlOfServer(host: string, env: ProcessEnvironment): string {
-  const [own, api] = [serverOfRun(env), env['GITHUB_API_URL']];
-  if (api && (own === null || own === host)) return api;
+  const ownServer = serverOfRun(env);
+  const ownApiUrl = env['GITHUB_API_URL'];
+  if (ownApiUrl && (ownServer === null || ownServer === host)) return ownApiUrl;
+
   if (isHostedByGitHub(host)) return `https://api.${host}`;
   return `https://${host}/api/v3`;
 }
@@ -46,10 +50,10 @@ export function apiUrlOfServer(host: string, env: ProcessEnvironment): string {
  * help environment`).
  */
 export function tokenForServer(host: string, env: ProcessEnvironment): string | null {
-  const own = serverOfRun(env);
-  const enterprise = isHostedByGitHub(host) ? '' : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
-  const other = own === null || own === host ? env['GH_TOKEN'] || env['GITHUB_TOKEN'] : '';
-  return enterprise || other || null;
+  const ownServer = serverOfRun(env);
+  const enterpriseToken = isHostedByGitHub(host) ? '' : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
+  const generalToken = ownServer === null || ownServer === host ? env['GH_TOKEN'] || env['GITHUB_TOKEN'] : '';
+  return enterpriseToken || generalToken || null;
 }
 
 /** Returns a shell command that exports the `gh` CLI's token for this server in the variable that this tool reads. */
@@ -65,8 +69,10 @@ export const ghTokenExportShellCommand = (host: string): string =>
 export async function isGitHubServer(host: string, env: ProcessEnvironment): Promise<boolean> {
   const api = apiUrlOfServer(host, env);
   if (isHostedByGitHub(host) || api === env['GITHUB_API_URL']) return true;
+
   const client = new HttpClient('starrocks-ha', [], { socketTimeout: 10_000 });
   const answer = await client.get(`${api}/meta`).catch(() => null);
   answer?.message.resume();
+
   return answer !== null && [200, 401, 403].includes(answer.message.statusCode ?? 0);
 }
