@@ -45,8 +45,10 @@ export class ConnectionPool {
     const { address } = access;
     const last = this.#connections.get(address);
     if (last?.closedSignal.aborted === false) return last;
+
     const pending = this.#pendingLogins.get(address);
     if (pending !== undefined) return pending.catch(() => this.connect(access));
+
     const login = this.#logIn(access).finally(() => this.#pendingLogins.delete(address));
     this.#pendingLogins.set(address, login);
     return login;
@@ -75,6 +77,7 @@ export class ConnectionPool {
   /** Closes all connections without waiting. A login that is still running is closed when it succeeds. */
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
+
     for (const login of [...this.#pendingLogins.values(), ...this.#options.bastionConnections.values()]) {
       login.then(
         connection => connection.close(),

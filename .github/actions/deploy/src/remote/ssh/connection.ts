@@ -79,19 +79,25 @@ export async function openSshConnection(access: SshTarget, options: SshConnectOp
 async function connectToBastion(access: SshTarget, options: SshConnectOptions): Promise<SshConnection> {
   const { bastion, address } = access;
   if (bastion === null) throw new Error('no bastion');
+
   const name = sshHostName(bastion.host, bastion.port);
   const key = `${bastion.user}@${name}`;
-  const forget = () => void (options.bastionConnections.get(key) === opened && options.bastionConnections.delete(key));
-  const gate: SshTarget = { ...bastion, sudo: false, bastion: null, address: bastion.host };
+  const forget = (): void => {
+    if (options.bastionConnections.get(key) === opened) options.bastionConnections.delete(key);
+  };
+
+  const target: SshTarget = { ...bastion, sudo: false, bastion: null, address: bastion.host };
   const opened: Promise<SshConnection> =
     options.bastionConnections.get(key) ??
-    logInOverSsh(gate, options, null).then(client => wrapClient(client, gate, options, () => forget()));
+    logInOverSsh(target, options, null).then(client => wrapClient(client, target, options, forget));
   options.bastionConnections.set(key, opened);
+
   try {
     return await opened;
   } catch (error) {
     forget();
     if (!(error instanceof DeployError)) throw error;
+
     const { problem } = error;
     throw new BastionError({
       ...problem,
@@ -113,136 +119,191 @@ export async function tunnelThroughBastion(access: SshTarget, options: SshConnec
 export const isForwardingForbidden = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'reason' in error && error.reason === 1;
 
-async function forwardToSshPort(way: SshConnection, { address, host, port }: SshTarget): Promise<Duplex> {
+async function forwardToSshPort(bastion: SshConnection, { address, host, port }: SshTarget): Promise<Duplex> {
   try {
-    return await way.forward(host, port);
+    return await bastion.forward(host, port);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const reason = error instanceof Error ? error.message : String(error);
     const { problem } = sshUnreachableError(
       address,
       sshHostName(host, port),
-      `the bastion ${way.address} says: ${why}`,
+      `the bastion ${bastion.address} says: ${reason}`,
     );
     const hint = `Let the bastion forward ports. ${ALLOW_FORWARDING_HINT}.`;
     throw isForwardingForbidden(error) ? new BastionError({ ...problem, hint }) : new DeployError(problem);
   }
 }
 
-export const connectionLostError = (address: string, what: string): DeployError =>
+export const connectionLostError = (address: string, activity: string): DeployError =>
   new DeployError({
     code: 'E_CONNECTION_LOST',
     host: address,
-    message: `The SSH connection to ${address} was lost while ${what}.`,
+    message: `The SSH connection to ${address} was lost while ${activity}.`,
     hint: 'The machine finishes the step that it started. Deploy again: the next run checks the machine and continues.',
   });
+
+/** The state of a logged-in ssh2 client, which all its commands and forwarded channels share. */
+interface OpenClient {
+  readonly client: Client;
+  readonly address: string;
+  readonly options: SshConnectOptions;
+  /** Set as soon as the connection fails or ends, and so a moment before `closedSignal` is aborted. */
+  isEnding: boolean;
+  readonly closedSignal: AbortSignal;
+}
 
 function wrapClient(
   client: Client,
   { address }: SshTarget,
-  { counters, signal, limitSeconds }: SshConnectOptions,
-  whenOver: () => void,
+  options: SshConnectOptions,
+  onClosed: () => void,
 ): StreamingConnection {
-  const gone = new AbortController();
-  let ending = false;
-  const over = () => {
-    ending = true;
+  const closed = new AbortController();
+  const connection: OpenClient = { client, address, options, isEnding: false, closedSignal: closed.signal };
+
+  const handleEnd = () => {
+    connection.isEnding = true;
     client.destroy();
-    whenOver();
+    onClosed();
     // Signal the loss only in the next turn of the event loop: a channel may still hold the output of a finished
     // command.
-    setImmediate(() => gone.abort());
+    setImmediate(() => closed.abort());
   };
-  client.on('error', over).once('end', over).once('close', over);
-  const lostWhile = (what: string) => [gone.signal, () => connectionLostError(address, what)] as const;
-  // `listen` must run at the moment the channel opens: a short command's exit may come in the same packet.
-  const channel = <T>(
-    command: string,
-    listen: (stream: ClientChannel) => T,
-  ): Promise<{ stream: ClientChannel; listenerResult: T }> =>
-    new Promise((resolve, reject) => {
-      const refused = (error: Error) =>
-        reject(ending ? connectionLostError(address, 'a command was started') : noChannelError(address, error.message));
-      try {
-        client.exec(command, (error, stream) => {
-          if (error !== undefined) return refused(error);
-          // Without this handler, a channel that breaks while it is not read would end the process.
-          stream.on('error', () => undefined);
-          resolve({ stream, listenerResult: listen(stream) });
-        });
-      } catch {
-        // ssh2 throws once its socket has ended.
-        reject(connectionLostError(address, 'a command was to be started'));
-      }
-    });
-  const started = async <T>(command: string, listen: (stream: ClientChannel) => T) => {
-    const opening = channel(command, listen);
-    return withDeadline(opening, {
-      limitMs: limitSeconds * 1000,
-      timeoutError: () => commandTimeoutError(address, limitSeconds * 1000, 'ssh'),
-      abortSignals: [lostWhile('a command was started')],
-    }).catch(error => {
-      opening.then(late => late.stream.destroy()).catch(() => undefined);
-      throw error;
-    });
-  };
+  client.on('error', handleEnd).once('end', handleEnd).once('close', handleEnd);
+
   return {
     address,
-    closedSignal: gone.signal,
+    closedSignal: closed.signal,
     open: async command => {
-      const { stream } = await started(command, () => undefined);
+      const { stream } = await openChannelInTime(connection, command, () => undefined);
       return { stream, stderr: stream.stderr };
     },
-    attach: async (command, to) => {
-      const { stream, listenerResult } = await started(command, channel => {
-        const over = waitForExit(channel, address);
-        over.catch(() => undefined);
-        channel.pipe(to.stdout, { end: false });
-        channel.stderr.pipe(to.stderr, { end: false });
-        return { over };
-      });
-      const lost = new Promise<never>((_, reject) => {
-        gone.signal.addEventListener('abort', () => reject(connectionLostError(address, 'a command ran')), {
-          once: true,
-        });
-      });
-      return { input: stream, exitCode: Promise.race([listenerResult.over, lost]) };
-    },
-    exec: async (command, { timeoutMs, maxBytes }) => {
-      const opening = channel(command, stream => {
-        counters.exchanges += 1;
-        const result = collectOutput(stream, address, maxBytes);
-        result.catch(() => undefined);
-        return { result };
-      });
-      const run = opening.then(({ listenerResult }) => listenerResult.result);
-      return withDeadline(run, {
-        limitMs: timeoutMs,
-        timeoutError: () => commandTimeoutError(address, timeoutMs, 'query'),
-        abortSignals: [lostWhile('a command ran'), [signal, () => sshCancelledError(address)]],
-      }).finally(() => {
-        opening.then(({ stream }) => stream.destroy()).catch(() => undefined);
-      });
-    },
-    forward: (to, toPort) =>
-      new Promise((resolve, reject) => {
-        const isLost = () => reject(connectionLostError(address, `${hostPort(to, toPort)} was to be reached`));
-        if (ending) return isLost();
-        counters.forwards += 1;
-        try {
-          client.forwardOut('127.0.0.1', 0, to, toPort, (error, stream) => {
-            if (error === undefined) resolve(stream);
-            else if (ending) isLost();
-            else reject(error);
-          });
-        } catch {
-          // ssh2 throws once its socket has ended.
-          isLost();
-        }
-      }),
+    attach: (command, to) => attachCommand(connection, command, to),
+    exec: (command, limits) => execCommand(connection, command, limits),
+    forward: (host, port) => forwardToPort(connection, host, port),
     // Destroy the client instead of calling `client.end`, which waits for the server: a dead machine would hold up the
     // run until TCP gives up.
     close: () => void client.destroy(),
   };
+}
+
+const abortOnLoss = ({ address, closedSignal }: OpenClient, activity: string) =>
+  [closedSignal, () => connectionLostError(address, activity)] as const;
+
+interface CommandChannel<T> {
+  readonly stream: ClientChannel;
+  readonly listenerResult: T;
+}
+
+/** @param listen runs at the moment the channel opens, because a short command's exit may come in the same packet */
+function openChannel<T>(
+  connection: OpenClient,
+  command: string,
+  listen: (stream: ClientChannel) => T,
+): Promise<CommandChannel<T>> {
+  const { client, address } = connection;
+  const refusalError = ({ message }: Error): DeployError =>
+    connection.isEnding ? connectionLostError(address, 'a command was started') : noChannelError(address, message);
+
+  return new Promise((resolve, reject) => {
+    try {
+      client.exec(command, (error, stream) => {
+        if (error !== undefined) return reject(refusalError(error));
+
+        // Without this handler, a channel that breaks while it is not read would end the process.
+        stream.on('error', () => undefined);
+        resolve({ stream, listenerResult: listen(stream) });
+      });
+    } catch {
+      // ssh2 throws once its socket has ended.
+      reject(connectionLostError(address, 'a command was to be started'));
+    }
+  });
+}
+
+/** Opens a channel within `timeouts.ssh`, and destroys a channel that opens too late. */
+async function openChannelInTime<T>(
+  connection: OpenClient,
+  command: string,
+  listen: (stream: ClientChannel) => T,
+): Promise<CommandChannel<T>> {
+  const limitMs = connection.options.limitSeconds * 1000;
+  const opening = openChannel(connection, command, listen);
+
+  return withDeadline(opening, {
+    limitMs,
+    timeoutError: () => commandTimeoutError(connection.address, limitMs, 'ssh'),
+    abortSignals: [abortOnLoss(connection, 'a command was started')],
+  }).catch(error => {
+    opening.then(late => late.stream.destroy()).catch(() => undefined);
+    throw error;
+  });
+}
+
+async function attachCommand(
+  connection: OpenClient,
+  command: string,
+  to: { readonly stdout: Writable; readonly stderr: Writable },
+): Promise<StreamedCommand> {
+  const { address, closedSignal } = connection;
+
+  const { stream, listenerResult } = await openChannelInTime(connection, command, channel => {
+    const exitCode = waitForExit(channel, address);
+    exitCode.catch(() => undefined);
+    channel.pipe(to.stdout, { end: false });
+    channel.stderr.pipe(to.stderr, { end: false });
+    return { exitCode };
+  });
+
+  const lost = new Promise<never>((_, reject) => {
+    closedSignal.addEventListener('abort', () => reject(connectionLostError(address, 'a command ran')), { once: true });
+  });
+  return { input: stream, exitCode: Promise.race([listenerResult.exitCode, lost]) };
+}
+
+async function execCommand(
+  connection: OpenClient,
+  command: string,
+  { timeoutMs, maxBytes }: ExecLimits,
+): Promise<ExecResult> {
+  const { address, options } = connection;
+
+  const opening = openChannel(connection, command, stream => {
+    options.counters.exchanges += 1;
+    const result = collectOutput(stream, address, maxBytes);
+    result.catch(() => undefined);
+    return { result };
+  });
+  const finished = opening.then(({ listenerResult }) => listenerResult.result);
+
+  return withDeadline(finished, {
+    limitMs: timeoutMs,
+    timeoutError: () => commandTimeoutError(address, timeoutMs, 'query'),
+    abortSignals: [abortOnLoss(connection, 'a command ran'), [options.signal, () => sshCancelledError(address)]],
+  }).finally(() => {
+    opening.then(({ stream }) => stream.destroy()).catch(() => undefined);
+  });
+}
+
+function forwardToPort(connection: OpenClient, host: string, port: number): Promise<Duplex> {
+  const { client, address, options } = connection;
+
+  return new Promise((resolve, reject) => {
+    const rejectAsLost = () => reject(connectionLostError(address, `${hostPort(host, port)} was to be reached`));
+    if (connection.isEnding) return rejectAsLost();
+
+    options.counters.forwards += 1;
+    try {
+      client.forwardOut('127.0.0.1', 0, host, port, (error, stream) => {
+        if (error === undefined) resolve(stream);
+        else if (connection.isEnding) rejectAsLost();
+        else reject(error);
+      });
+    } catch {
+      // ssh2 throws once its socket has ended.
+      rejectAsLost();
+    }
+  });
 }
 
 function waitForExit(stream: ClientChannel, address: string): Promise<number | null> {
@@ -251,6 +312,7 @@ function waitForExit(stream: ClientChannel, address: string): Promise<number | n
     stream.on('exit', (exit: number | null) => {
       code = exit;
     });
+
     // Wait for 'close', because output may still arrive after 'exit'.
     stream.on('close', () =>
       code === undefined ? reject(connectionLostError(address, 'a command ran')) : resolve(code),
@@ -263,13 +325,14 @@ function collectOutput(stream: ClientChannel, address: string, maxBytes: number)
     const stdout: Buffer[] = [];
     const stderr: Buffer[] = [];
     let bytes = 0;
-    const take = (into: Buffer[]) => (chunk: Buffer) => {
+    const collectInto = (chunks: Buffer[]) => (chunk: Buffer) => {
       bytes += chunk.length;
       if (bytes > maxBytes) reject(tooMuchOutputError(address));
-      else into.push(chunk);
+      else chunks.push(chunk);
     };
-    stream.on('data', take(stdout));
-    stream.stderr.on('data', take(stderr));
+    stream.on('data', collectInto(stdout));
+    stream.stderr.on('data', collectInto(stderr));
+
     const text = (chunks: Buffer[]) => Buffer.concat(chunks).toString('utf8');
     waitForExit(stream, address).then(
       code => resolve({ exitCode: code, stdout: text(stdout), stderr: text(stderr) }),
@@ -279,11 +342,11 @@ function collectOutput(stream: ClientChannel, address: string, maxBytes: number)
   });
 }
 
-const noChannelError = (address: string, why: string): DeployError =>
+const noChannelError = (address: string, reason: string): DeployError =>
   new DeployError({
     code: 'E_SSH_CHANNEL',
     host: address,
-    message: `${address} accepts the login but runs no command: ${why}.`,
+    message: `${address} accepts the login but runs no command: ${reason}.`,
     hint: 'Check MaxSessions and ForceCommand in its sshd_config, and the login shell of that user.',
   });
 

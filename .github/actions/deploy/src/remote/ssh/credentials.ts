@@ -27,7 +27,7 @@ export class Keyring {
   readonly keys: readonly LoginKey[];
   /** Keys that were found but cannot be used, as phrases such as `a certificate in ssh-agent`. */
   readonly unusableKeyDescriptions: readonly string[];
-  /** null where no ~/.ssh/config counts, as in a workflow. */
+  /** null if no ~/.ssh/config counts, as in a workflow. */
   readonly sshConfig: UserSshConfig | null;
   /** The keys that some machine has accepted, most recent first. */
   #acceptedKeys: readonly LoginKey[] = [];
@@ -45,7 +45,7 @@ export class Keyring {
   }
 
   accept(key: LoginKey): void {
-    this.#acceptedKeys = [key, ...this.#acceptedKeys.filter(one => one !== key)];
+    this.#acceptedKeys = [key, ...this.#acceptedKeys.filter(accepted => accepted !== key)];
   }
 
   /**
@@ -54,10 +54,12 @@ export class Keyring {
    */
   async runLogin<T>(login: () => Promise<T>): Promise<T> {
     if (this.keys.length <= MAX_SAFE_KEYS || this.#acceptedKeys.length > 0) return login();
+
     if (this.#firstLogin !== null) {
       await Promise.race([this.#firstLogin, sleep(FIRST_LOGIN_WAIT_MS, undefined, { ref: false })]);
       return login();
     }
+
     const first = login();
     this.#firstLogin = first.catch(() => undefined);
     return first;
@@ -97,7 +99,7 @@ export class SshKeyNegotiator {
     return this.#lockedKey;
   }
 
-  /** Whether the machine has known a key, and has got its signature. */
+  /** Whether the machine has recognized a key, and has received its signature. */
   get hasProvenKey(): boolean {
     return this.#hasProvenKey;
   }
@@ -118,8 +120,10 @@ export class SshKeyNegotiator {
       this.#methodsInsteadOfKeys = methodsLeft;
       return false;
     }
+
     const offer = last !== 'signature' && this.#nextOffer();
     if (offer !== false || last === 'question' || this.#lockedKey !== null) return offer;
+
     this.#lastRequest = 'question';
     return { type: 'none', username: this.#username };
   }
@@ -127,11 +131,13 @@ export class SshKeyNegotiator {
   #nextOffer(): AnyAuthMethod | false {
     const key = this.#lockedKey === null ? this.#untriedKeys.shift() : undefined;
     if (key === undefined) return false;
+
     if (key.publicKey === null) {
       // Without its public half, a key cannot be offered.
       if (key.state === 'locked') this.#lockedKey = key;
       return this.#nextOffer();
     }
+
     this.#offeredKeys.push(key);
     this.#lastRequest = 'offer';
     return key.login(this.#username, outcome => {
@@ -158,9 +164,10 @@ interface PrivateKey {
  */
 export function keyringOf(credentials: SshCredentials): Keyring {
   if (credentials instanceof Keyring) return credentials;
+
   const { privateKey, passphrase } = credentials;
   const key = readPrivateKey(privateKey, passphrase);
-  const only: LoginKey = {
+  const loginKey: LoginKey = {
     file: null,
     publicKey: key.getPublicSSH(),
     state: 'open',
@@ -168,16 +175,20 @@ export function keyringOf(credentials: SshCredentials): Keyring {
     login: loginWithPrivateKey(key),
     unlock: async () => undefined,
   };
-  return new Keyring([only]);
+  return new Keyring([loginKey]);
 }
 
 /** Returns a phrase such as `the 2 keys in ssh-agent`, with no secret in it. @throws DeployError E_KEY_FORMAT */
 export function describeKeys(credentials: SshCredentials): string {
   const { keys } = keyringOf(credentials);
   if (!(credentials instanceof Keyring)) return `the key of this run${keys.map(fingerprintSuffix).join('')}`;
+
   const files = keys.filter(({ file }) => file !== null).map(key => `the key in ${key.file}${fingerprintSuffix(key)}`);
-  const held = keys.length - files.length;
-  const agent = held === 0 ? [] : [held === 1 ? 'the key in ssh-agent' : `the ${held} keys in ssh-agent`];
+  const agentKeyCount = keys.length - files.length;
+  const agent =
+    agentKeyCount === 0
+      ? []
+      : [agentKeyCount === 1 ? 'the key in ssh-agent' : `the ${agentKeyCount} keys in ssh-agent`];
   return [...agent, ...files].join(' and ');
 }
 
@@ -191,8 +202,9 @@ export const unsupportedSshKeysSentence = (unusable: readonly string[]): string 
 /** Tells the user what to do when a machine rejects all these keys. */
 export function rejectedKeysHint(credentials: SshCredentials): string {
   const { keys, unusableKeyDescriptions } = keyringOf(credentials);
-  const its = keys.length > 1 ? 'the public key of one of them' : 'its public key';
-  const there = `Put ${its} into ~/.ssh/authorized_keys of that user on that machine, or correct \`ssh.user\`.`;
-  if (!(credentials instanceof Keyring)) return there;
-  return `${there}${unsupportedSshKeysSentence(unusableKeyDescriptions)} \`--identity FILE\` chooses another key.`;
+  const publicKey = keys.length > 1 ? 'the public key of one of them' : 'its public key';
+  const hint = `Put ${publicKey} into ~/.ssh/authorized_keys of that user on that machine, or correct \`ssh.user\`.`;
+
+  if (!(credentials instanceof Keyring)) return hint;
+  return `${hint}${unsupportedSshKeysSentence(unusableKeyDescriptions)} \`--identity FILE\` chooses another key.`;
 }

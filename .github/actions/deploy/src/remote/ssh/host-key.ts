@@ -54,6 +54,7 @@ export function hostKeyCheckFor(host: string, port: number, pinned: string | nul
       },
     };
   }
+
   const { keys, revokedKeys } =
     pinned === null ? knownKeysOf(known, host, port) : { keys: [parsePinnedKey(pinned, name)], revokedKeys: [] };
   return {
@@ -78,7 +79,7 @@ export function hostKeyCheckFor(host: string, port: number, pinned: string | nul
  */
 function algorithmsOf(keys: readonly HostKey[]): readonly string[] {
   const types = new Set(keys.flatMap(({ type }) => SIGNATURES[type] ?? [type]));
-  const usable = SECURE_ALGORITHMS.filter(one => types.has(one));
+  const usable = SECURE_ALGORITHMS.filter(algorithm => types.has(algorithm));
   return usable.length === 0 ? SECURE_ALGORITHMS : usable;
 }
 
@@ -86,6 +87,7 @@ function parsePinnedKey(text: string, name: string): HostKey {
   const [type = '', base64 = ''] = text.trim().split(/\s+/);
   const blob = Buffer.from(base64, 'base64');
   if (keyTypeOf(blob) === type && type !== '' && readSshStrings(blob) !== null) return { type, blob };
+
   throw new DeployError({
     code: 'E_HOST_KEY_FORMAT',
     message: `The host_key of ${name} is neither a whole public key nor a SHA256 fingerprint.`,
@@ -108,11 +110,16 @@ const unknownKeyError = (host: string, port: number, shown: Buffer): DeployError
     hint: `Run ${quoteCommand('trust')}. Or compare the fingerprint on the machine itself, then add this line to the known_hosts file: \`${knownHostsLine(host, port, { type: keyTypeOf(shown), blob: shown })}\``,
   });
 
-const changedKeyError = (name: string, shown: Buffer, wanted: readonly string[], where: PinnedIn): DeployError =>
+const changedKeyError = (
+  name: string,
+  shown: Buffer,
+  fingerprints: readonly string[],
+  pinnedIn: PinnedIn,
+): DeployError =>
   new DeployError({
     code: 'E_HOST_KEY_CHANGED',
-    message: `${name} shows the ${keyTypeOf(shown)} host key ${keyFingerprint(shown)}, but ${where} has ${wanted.join(' or ')}: another machine answers, or this one was reinstalled.`,
-    hint: `First find out which is true. Replace the pinned key only if the machine was reinstalled${REPLACE_KEY_HINTS[where]}`,
+    message: `${name} shows the ${keyTypeOf(shown)} host key ${keyFingerprint(shown)}, but ${pinnedIn} has ${fingerprints.join(' or ')}: another machine answers, or this one was reinstalled.`,
+    hint: `First find out which is true. Replace the pinned key only if the machine was reinstalled${REPLACE_KEY_HINTS[pinnedIn]}`,
   });
 
 const revokedKeyError = (name: string, shown: Buffer): DeployError =>
@@ -134,27 +141,18 @@ export function fetchHostKey(
 ): Promise<HostKey> {
   const client = new ssh2.Client();
   const stream = sock ?? connect({ host, port });
-  let words = () => '';
+  let refusalLine = () => '';
   let timer: NodeJS.Timeout | undefined;
+
   return new Promise<HostKey>((resolve, reject) => {
-    const fail = (why: string) =>
-      reject(
-        new DeployError({
-          code: 'E_UNREACHABLE',
-          host,
-          step: 'trust',
-          message: `${sshHostName(host, port)} shows no host key: ${words() === '' ? why : `it says "${words()}"`}.`,
-          hint:
-            words() === ''
-              ? 'Check that the machine is up, and that its SSH server can be reached from here. A jump host needs a ProxyJump in ~/.ssh/config, or `ssh.bastion`.'
-              : TEMPORARY_REFUSAL_HINT,
-        }),
-      );
+    const fail = (reason: string) => reject(noHostKeyError(host, port, reason, refusalLine()));
+
     timer = setTimeout(() => fail(`it did not answer within ${limitSeconds} s`), limitSeconds * 1000);
     client.on('error', error => fail(error.message));
     // ssh2 reports no error if a server hangs up after its greeting.
     const hungUp = () => fail('it closed the connection');
     client.once('end', hungUp).once('close', hungUp);
+
     client.connect({
       host,
       port,
@@ -175,7 +173,7 @@ export function fetchHostKey(
       },
       sock: stream as NonNullable<ConnectConfig['sock']>,
     });
-    words = captureSshdRefusalMessage(stream);
+    refusalLine = captureSshdRefusalMessage(stream);
   }).finally(() => {
     clearTimeout(timer);
     client.destroy();
@@ -183,9 +181,24 @@ export function fetchHostKey(
   });
 }
 
+function noHostKeyError(host: string, port: number, reason: string, refusalLine: string): DeployError {
+  const hasRefused = refusalLine !== '';
+
+  return new DeployError({
+    code: 'E_UNREACHABLE',
+    host,
+    step: 'trust',
+    message: `${sshHostName(host, port)} shows no host key: ${hasRefused ? `it says "${refusalLine}"` : reason}.`,
+    hint: hasRefused
+      ? TEMPORARY_REFUSAL_HINT
+      : 'Check that the machine is up, and that its SSH server can be reached from here. A jump host needs a ProxyJump in ~/.ssh/config, or `ssh.bastion`.',
+  });
+}
+
 /** Returns the fingerprints that cluster.yaml, or else known_hosts, has for this server. */
 export function trustedFingerprints(host: string, port: number, pinned: string | null, known: KnownHosts): string[] {
   if (pinned?.startsWith('SHA256:') === true) return [pinned];
+
   const keys =
     pinned === null ? knownKeysOf(known, host, port).keys : [parsePinnedKey(pinned, sshHostName(host, port))];
   return keys.map(({ blob }) => keyFingerprint(blob));

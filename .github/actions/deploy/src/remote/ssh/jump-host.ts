@@ -27,6 +27,7 @@ const folderForSockets = (): string => (/^[\w/.-]{1,58}$/.test(tmpdir()) ? tmpdi
 function loginArguments(proxyJump: string): string[] {
   const hops = proxyJump.split(',');
   const [, user, host = '', port] = /^(?:(.*)@)?\[?(.*?)\]?(?::(\d+))?$/.exec(hops.pop() ?? '') ?? [];
+
   return [
     ...(hops.length === 0 ? [] : ['-J', hops.join()]),
     ...(user === undefined ? [] : ['-l', user]),
@@ -38,6 +39,21 @@ function loginArguments(proxyJump: string): string[] {
 
 const forwardArguments = ({ hostName, port }: SshSettings): string[] => ['-W', `[${hostName}]:${port}`];
 
+/** @param settings the output of `ssh -G` for the jump host */
+function masterOptions(settings: string, silenceSeconds: number): string[] {
+  const hasEarlierHop = /^proxy(jump|command) /m.test(settings);
+
+  return [
+    // This limit would also run while an earlier hop asks the person.
+    ...(hasEarlierHop ? [] : [`ConnectTimeout=${Math.ceil(silenceSeconds)}`]),
+    'ControlMaster=yes',
+    'ControlPersist=no',
+    'ClearAllForwardings=yes',
+    'LogLevel=INFO',
+    `ServerAliveInterval=${Math.ceil(silenceSeconds)}`,
+  ].flatMap(option => ['-o', option]);
+}
+
 /** Starts a hop with a login of its own. OpenSSH for Windows cannot share one. */
 export const startUnsharedJump = (proxyJump: string, to: SshSettings): ChildProcessWithoutNullStreams =>
   spawn('ssh', [...sshConfigOptions(), ...forwardArguments(to), ...loginArguments(proxyJump)], outsideRepository());
@@ -45,7 +61,7 @@ export const startUnsharedJump = (proxyJump: string, to: SshSettings): ChildProc
 /** The jump host has tried to connect to the machine, and has failed. */
 export class OnwardFailure extends ProxyFailure {}
 
-/** One login of OpenSSH to a jump host (a ControlMaster), which carries the streams to all machines behind it. */
+/** A login of OpenSSH to a jump host (a ControlMaster), which carries the streams to all machines behind it. */
 export class JumpHostLogin {
   readonly #arguments: readonly string[];
   /** null if the login is the person's own. */
@@ -67,32 +83,30 @@ export class JumpHostLogin {
     // An `ssh` that forks would outlive this program. OpenSSH before 8.7 rejects this option.
     const foreground = /^forkafterauthentication yes/m.test(settings) ? ['-o', 'ForkAfterAuthentication=no'] : [];
     const login = [...foreground, ...loginArguments(proxyJump)];
-    if ((await askOpenSsh(['-O', 'check', ...login]))?.failure === null)
-      return new JumpHostLogin([...sshConfigOptions(), ...login], null);
+
+    const hasSharedLogin = (await askOpenSsh(['-O', 'check', ...login]))?.failure === null;
+    if (hasSharedLogin) return new JumpHostLogin([...sshConfigOptions(), ...login], null);
+
     const folder = await mkdtemp(join(folderForSockets(), 'starrocks-ha-')).catch(({ message }: Error) => {
       throw new ProxyFailure(message);
     });
     const socket = join(folder, 'socket');
-    const hasEarlierHop = /^proxy(jump|command) /m.test(settings);
-    const options = [
-      // This limit would also run while an earlier hop asks the person.
-      ...(hasEarlierHop ? [] : [`ConnectTimeout=${Math.ceil(silenceSeconds)}`]),
-      'ControlMaster=yes',
-      'ControlPersist=no',
-      'ClearAllForwardings=yes',
-      'LogLevel=INFO',
-      `ServerAliveInterval=${Math.ceil(silenceSeconds)}`,
-    ].flatMap(option => ['-o', option]);
+    const options = masterOptions(settings, silenceSeconds);
     const words = ['ssh', ...sshConfigOptions(), '-N', '-S', socket, ...options, ...login];
     const master = spawn('/bin/sh', ['-c', WHILE_WE_RUN, folder, ...words], outsideRepository());
+
     let poll: NodeJS.Timeout | undefined;
     const listens = new Promise<void>(resolve => {
       poll = setInterval(() => existsSync(socket) && resolve(), POLL_MS);
     });
     await waitForProxy(master, listens, wait).finally(() => clearInterval(poll));
+
     master.unref();
-    for (const pipe of [master.stdin, master.stdout, master.stderr]) if (pipe instanceof Socket) pipe.unref();
+    for (const pipe of [master.stdin, master.stdout, master.stderr]) {
+      if (pipe instanceof Socket) pipe.unref();
+    }
     master.stderr.setMaxListeners(0);
+
     // Without the ProxyCommand, `ssh` would try a login of its own once the socket is gone.
     return new JumpHostLogin(['-F', '/dev/null', '-S', socket, '-o', 'ProxyCommand=false', 'jump-host'], master);
   }
@@ -105,17 +119,18 @@ export class JumpHostLogin {
   /** Opens a stream to a machine's SSH server. @throws ProxyFailure */
   async streamTo(machine: SshSettings, wait: ProxyWait): Promise<Duplex> {
     // Only the master hears why the jump host opens no channel.
-    let said = '';
-    const keep = (chunk: Buffer) => {
-      said += chunk;
+    let masterOutput = '';
+    const collectOutput = (chunk: Buffer) => {
+      masterOutput += chunk;
     };
-    this.#master?.stderr.on('data', keep);
+    this.#master?.stderr.on('data', collectOutput);
+
     try {
       // This `ssh` asks nothing, and would end at Ctrl-C whatever it inherits. So it gets no terminal.
       const options = { ...outsideRepository(), detached: true };
       return await streamOfProxy(spawn('ssh', [...forwardArguments(machine), ...this.#arguments], options), wait);
     } catch (error) {
-      const reasons = new Set(said.match(/(?<=open failed: ).*/g));
+      const reasons = new Set(masterOutput.match(/(?<=open failed: ).*/g));
       const [reason] = reasons;
       // The master does not name the machine. Several reasons belong to several machines, and so does any reason
       // while this request is still unanswered.
@@ -123,7 +138,7 @@ export class JumpHostLogin {
       if (reasons.size > 1) throw new ProxyFailure([...reasons].map(lastWordsOf).join(', or '));
       throw OPENSSH_CONNECT_FAILED.test(reason) ? new OnwardFailure(reason) : new ProxyFailure(reason);
     } finally {
-      this.#master?.stderr.off('data', keep);
+      this.#master?.stderr.off('data', collectOutput);
     }
   }
 }

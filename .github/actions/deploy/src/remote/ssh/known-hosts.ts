@@ -24,8 +24,8 @@ export type KnownHosts = readonly KnownHostsEntry[];
  * Cleans up the text of a known_hosts file: replaces non-ASCII look-alikes, and removes the NULs that appear when a
  * UTF-16 file, as PowerShell writes it, is read as UTF-8.
  */
-export const normalizeKnownHosts = (read: string): string => {
-  const text = read.includes('\0') ? read.replaceAll(/[\0\uFFFD]/g, '') : read;
+export const normalizeKnownHosts = (fileText: string): string => {
+  const text = fileText.includes('\0') ? fileText.replaceAll(/[\0\uFFFD]/g, '') : fileText;
   // Skip the line-by-line work for a pure ASCII file. Most files are, and some have megabytes.
   return /[^\0-\x7f]/.test(text) ? text.split('\n').map(normalizeLine).join('\n') : text;
 };
@@ -41,30 +41,40 @@ const normalizeLine = (line: string): string =>
 export function parseKnownHosts(text: string): KnownHosts {
   return normalizeKnownHosts(text)
     .split(/\r\n|\n|\r/)
-    .flatMap((line, index) => {
-      const words = line.trim().split(/\s+/);
-      if (line.trim() === '' || line.trim().startsWith('#')) return [];
-      const marker = words[0]?.startsWith('@') === true ? words.shift() : undefined;
-      const [hosts, type, base64] = words;
-      if (marker === '@cert-authority')
-        throw unreadableLineError(index, '@cert-authority lines are not supported: pin each host’s own key');
-      if (marker !== undefined && marker !== '@revoked') throw unreadableLineError(index, `${marker} is not known`);
-      if (hosts === undefined || type === undefined || base64 === undefined)
-        throw unreadableLineError(index, 'it needs a host, a key type and a key');
-      const blob = Buffer.from(base64, 'base64');
-      if (blob.length < 16 || keyTypeOf(blob) !== type) throw unreadableLineError(index, `it holds no ${type} key`);
-      // Check that the key is complete. GitHub's editor saves files without a final line break, so a line that was
-      // appended later may have been glued to this key.
-      if (readSshStrings(blob) === null)
-        throw unreadableLineError(index, `its ${type} key is cut off, or a line break is missing before the next host`);
-      return [{ patterns: hosts.split(','), revoked: marker === '@revoked', key: { type, blob } }];
-    });
+    .flatMap((line, index) => parseLine(line.trim(), index) ?? []);
 }
 
-const unreadableLineError = (index: number, why: string): DeployError =>
+/** Returns null for an empty line or a comment. */
+function parseLine(line: string, index: number): KnownHostsEntry | null {
+  if (line === '' || line.startsWith('#')) return null;
+
+  const words = line.split(/\s+/);
+  const marker = words[0]?.startsWith('@') === true ? words.shift() : undefined;
+  if (marker === '@cert-authority') {
+    throw unreadableLineError(index, '@cert-authority lines are not supported: pin each host’s own key');
+  }
+  if (marker !== undefined && marker !== '@revoked') throw unreadableLineError(index, `${marker} is not known`);
+
+  const [hosts, type, base64] = words;
+  if (hosts === undefined || type === undefined || base64 === undefined) {
+    throw unreadableLineError(index, 'it needs a host, a key type and a key');
+  }
+
+  const blob = Buffer.from(base64, 'base64');
+  if (blob.length < 16 || keyTypeOf(blob) !== type) throw unreadableLineError(index, `it holds no ${type} key`);
+  // Check that the key is complete. GitHub's editor saves files without a final line break, so a line that was
+  // appended later may have been glued to this key.
+  if (readSshStrings(blob) === null) {
+    throw unreadableLineError(index, `its ${type} key is cut off, or a line break is missing before the next host`);
+  }
+
+  return { patterns: hosts.split(','), revoked: marker === '@revoked', key: { type, blob } };
+}
+
+const unreadableLineError = (index: number, reason: string): DeployError =>
   new DeployError({
     code: 'E_KNOWN_HOSTS',
-    message: `Line ${index + 1} of the known_hosts file cannot be used: ${why}.`,
+    message: `Line ${index + 1} of the known_hosts file cannot be used: ${reason}.`,
     hint: `Fix or delete that line; ${quoteCommand('trust')} writes new ones.`,
   });
 
@@ -91,9 +101,10 @@ interface KeysOfHost {
 export function knownKeysOf(known: KnownHosts, host: string, port: number): KeysOfHost {
   const index = indexOf(known);
   const name = sshHostName(host, port).toLowerCase();
-  const found = index.lookupCache.get(name) ?? search(index, name);
-  index.lookupCache.set(name, found);
-  return found;
+
+  const keys = index.lookupCache.get(name) ?? search(index, name);
+  index.lookupCache.set(name, keys);
+  return keys;
 }
 
 /**
@@ -108,26 +119,35 @@ export function indexHashedHosts(
 ): void {
   const index = indexOf(known);
   if (index.unmatchedHashedLines.length === 0) return;
+
   const names = [...new Set(places.map(({ host, port }) => sshHostName(host, port).toLowerCase()))];
   if (names.every(name => index.alreadyHashedNames.has(name))) return;
-  let last = 0;
-  const strange = index.unmatchedHashedLines.filter(one => {
-    const at = findNearest(names.length, last, position => one.matches(names[position] ?? ''));
-    if (at === null) return true;
-    addToIndex(index.linesByName, names[at] ?? '', one);
-    last = at;
-    return false;
-  });
-  index.unmatchedHashedLines.splice(0, Number.POSITIVE_INFINITY, ...strange);
+
+  let lastMatch = 0;
+  const stillUnmatched: PatternEntry[] = [];
+  for (const line of index.unmatchedHashedLines) {
+    const match = findNearest(names.length, lastMatch, position => line.matches(names[position] ?? ''));
+    if (match === null) {
+      stillUnmatched.push(line);
+    } else {
+      addToIndex(index.linesByName, names[match] ?? '', line);
+      lastMatch = match;
+    }
+  }
+
+  index.unmatchedHashedLines.splice(0, Number.POSITIVE_INFINITY, ...stillUnmatched);
   for (const name of names) index.alreadyHashedNames.add(name);
   index.lookupCache.clear();
 }
 
 /** Returns the position nearest to `from` that passes the test, or null. */
-function findNearest(count: number, from: number, isRight: (position: number) => boolean): number | null {
-  for (let distance = 0; distance < count; distance += 1)
-    for (const position of distance === 0 ? [from] : [from + distance, from - distance])
-      if (position >= 0 && position < count && isRight(position)) return position;
+function findNearest(count: number, from: number, passes: (position: number) => boolean): number | null {
+  for (let distance = 0; distance < count; distance += 1) {
+    for (const position of distance === 0 ? [from] : [from + distance, from - distance]) {
+      if (position >= 0 && position < count && passes(position)) return position;
+    }
+  }
+
   return null;
 }
 
@@ -157,8 +177,9 @@ interface PatternEntry extends NumberedEntry {
 const indexes = new WeakMap<KnownHosts, KnownHostsIndex>();
 
 function indexOf(known: KnownHosts): KnownHostsIndex {
-  const before = indexes.get(known);
-  if (before !== undefined) return before;
+  const cached = indexes.get(known);
+  if (cached !== undefined) return cached;
+
   const index = {
     linesByName: new Map(),
     patternLines: [] as PatternEntry[],
@@ -166,36 +187,41 @@ function indexOf(known: KnownHosts): KnownHostsIndex {
     alreadyHashedNames: new Set<string>(),
     lookupCache: new Map(),
   };
-  for (const [number, line] of known.entries()) {
-    const [first = '', ...others] = line.patterns;
-    if (first.startsWith('|1|') && others.length === 0)
-      index.unmatchedHashedLines.push({ entry: line, lineNumber: number, matches: hashMatcher(first) });
-    else if (line.patterns.some(pattern => /^\|1\||[*?!]/.test(pattern)))
-      index.patternLines.push({ entry: line, lineNumber: number, matches: matcher(line.patterns) });
-    else
-      for (const name of new Set(line.patterns.map(one => one.toLowerCase())))
-        addToIndex(index.linesByName, name, { entry: line, lineNumber: number });
+
+  for (const [lineNumber, entry] of known.entries()) {
+    const { patterns } = entry;
+    const [first = '', ...others] = patterns;
+
+    if (first.startsWith('|1|') && others.length === 0) {
+      index.unmatchedHashedLines.push({ entry, lineNumber, matches: hashMatcher(first) });
+    } else if (patterns.some(pattern => /^\|1\||[*?!]/.test(pattern))) {
+      index.patternLines.push({ entry, lineNumber, matches: matcher(patterns) });
+    } else {
+      const names = new Set(patterns.map(name => name.toLowerCase()));
+      for (const name of names) addToIndex(index.linesByName, name, { entry, lineNumber });
+    }
   }
+
   indexes.set(known, index);
   return index;
 }
 
-function addToIndex(lines: Map<string, NumberedEntry[]>, name: string, one: NumberedEntry): void {
-  const same = lines.get(name);
-  if (same === undefined) lines.set(name, [one]);
-  else same.push(one);
+function addToIndex(lines: Map<string, NumberedEntry[]>, name: string, line: NumberedEntry): void {
+  const linesOfName = lines.get(name);
+  if (linesOfName === undefined) lines.set(name, [line]);
+  else linesOfName.push(line);
 }
 
 function search(
-  { linesByName, patternLines, unmatchedHashedLines: unknown, alreadyHashedNames }: KnownHostsIndex,
+  { linesByName, patternLines, unmatchedHashedLines, alreadyHashedNames }: KnownHostsIndex,
   name: string,
 ): KeysOfHost {
-  const tried = [...patternLines, ...(alreadyHashedNames.has(name) ? [] : unknown)].filter(({ matches }) =>
-    matches(name),
-  );
-  const lines = [...(linesByName.get(name) ?? []), ...tried]
+  const hashedLines = alreadyHashedNames.has(name) ? [] : unmatchedHashedLines;
+  const matchingLines = [...patternLines, ...hashedLines].filter(({ matches }) => matches(name));
+  const lines = [...(linesByName.get(name) ?? []), ...matchingLines]
     .toSorted((a, b) => a.lineNumber - b.lineNumber)
     .map(({ entry }) => entry);
+
   return {
     keys: lines.filter(line => !line.revoked).map(line => line.key),
     revokedKeys: lines.filter(line => line.revoked).map(line => line.key),
@@ -204,10 +230,11 @@ function search(
 
 /** Returns a function that tells whether a name, in lower-case letters, fits the patterns of a line. */
 function matcher(patterns: readonly string[]): (name: string) => boolean {
-  const of = (pattern: string) => (pattern.startsWith('|1|') ? hashMatcher(pattern) : globMatcher(pattern));
-  const refused = patterns.flatMap(pattern => (pattern.startsWith('!') ? [of(pattern.slice(1))] : []));
-  const wanted = patterns.flatMap(pattern => (pattern.startsWith('!') ? [] : [of(pattern)]));
-  return name => wanted.some(hit => hit(name)) && !refused.some(hit => hit(name));
+  const matcherOf = (pattern: string) => (pattern.startsWith('|1|') ? hashMatcher(pattern) : globMatcher(pattern));
+  const exclusions = patterns.flatMap(pattern => (pattern.startsWith('!') ? [matcherOf(pattern.slice(1))] : []));
+  const inclusions = patterns.flatMap(pattern => (pattern.startsWith('!') ? [] : [matcherOf(pattern)]));
+
+  return name => inclusions.some(matches => matches(name)) && !exclusions.some(matches => matches(name));
 }
 
 function globMatcher(pattern: string): (name: string) => boolean {
@@ -219,12 +246,14 @@ function globMatcher(pattern: string): (name: string) => boolean {
 function hashMatcher(pattern: string): (name: string) => boolean {
   const [, , salt = '', hash = ''] = pattern.split('|');
   const key = Buffer.from(salt, 'base64');
-  const wanted = Buffer.from(hash, 'base64').toString('binary');
-  let found: string | null = null;
+  const expectedHash = Buffer.from(hash, 'base64').toString('binary');
+  let matchedName: string | null = null;
+
   // A hash matches only one name: once that is found, no other name needs to be hashed.
   return name => {
-    if (found === null && createHmac('sha1', key).update(name).digest('binary') === wanted) found = name;
-    return found === name;
+    if (matchedName === null && createHmac('sha1', key).update(name).digest('binary') === expectedHash)
+      matchedName = name;
+    return matchedName === name;
   };
 }
 

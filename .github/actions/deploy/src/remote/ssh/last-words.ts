@@ -8,5 +8,6 @@ export function lastWordsOf(output: string): string {
     .slice(-MAX_LINES)
     .map(line => line.replace(/\.$/, ''))
     .join('; ');
+
   return text.length > MAX_CHARACTERS ? `…${text.slice(-MAX_CHARACTERS)}` : text;
 }

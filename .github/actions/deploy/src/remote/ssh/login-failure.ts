@@ -38,7 +38,7 @@ export interface SshError extends Error {
   readonly code?: unknown;
 }
 
-/** All that one attempt to log in has shown. */
+/** The observations of one login attempt, from which its error is chosen. */
 export interface LoginEvidence {
   readonly credentials: SshCredentials;
   readonly negotiator: SshKeyNegotiator;
@@ -60,36 +60,41 @@ export function keysRefusedError(
 ): DeployError | null {
   const { credentials, negotiator, banner } = evidence;
   // sshd hangs up with these words when it was offered more keys than MaxAuthTries.
-  const tooMany = /^too many auth/i.test(message);
-  if (level !== 'client-authentication' && !tooMany) return null;
-  const stopped = tooMany && negotiator.left.length > 0;
-  const tried = keyringOf(credentials).keys.length - negotiator.left.length;
-  const { why, hint } =
-    stopped && !negotiator.hasProvenKey
-      ? { why: `its server stopped after ${tried} of them`, hint: CHOOSE_KEY_HINT }
+  const hadTooManyKeys = /^too many auth/i.test(message);
+  if (level !== 'client-authentication' && !hadTooManyKeys) return null;
+
+  const wasCutShort = hadTooManyKeys && negotiator.left.length > 0;
+  const triedKeyCount = keyringOf(credentials).keys.length - negotiator.left.length;
+  const { reason, hint } =
+    wasCutShort && !negotiator.hasProvenKey
+      ? { reason: `its server stopped after ${triedKeyCount} of them`, hint: CHOOSE_KEY_HINT }
       : refusalReason(evidence);
   const problem: Problem = {
     code: 'E_AUTH',
     host: address,
     step: null,
-    message: `${sshHostName(host, port)} does not let ${user} in with ${describeKeys(credentials)}${why && `: ${why}`}.${quoteBanner(banner)}`,
+    message: `${sshHostName(host, port)} does not let ${user} in with ${describeKeys(credentials)}${reason && `: ${reason}`}.${quoteBanner(banner)}`,
     hint,
   };
+
   if (negotiator.locked !== null) return new RetryableLoginError(problem, { action: 'unlock', key: negotiator.locked });
-  return stopped
+  return wasCutShort
     ? new RetryableLoginError(problem, { action: 'go on', refusedKeys: negotiator.offered })
     : new DeployError(problem);
 }
 
-function refusalReason({ credentials, negotiator, signingError }: LoginEvidence): { why: string; hint: string } {
+function refusalReason({ credentials, negotiator, signingError }: LoginEvidence): { reason: string; hint: string } {
   const { hasProvenKey, methodsInsteadOfKeys } = negotiator;
-  const wanted = methodsInsteadOfKeys?.join(' or ') || 'another method';
-  if (hasProvenKey)
-    return methodsInsteadOfKeys === null
-      ? { why: 'it knows the key, and still refuses the login', hint: REFUSED_ACCOUNT_HINT }
-      : { why: `it accepts the key, and then wants a second factor (${wanted})`, hint: KEY_ALONE_HINT };
-  if (methodsInsteadOfKeys !== null) return { why: `it asks for ${wanted}, not for a key`, hint: KEY_ALONE_HINT };
-  return { why: signingError, hint: signingError === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT };
+  const methods = methodsInsteadOfKeys?.join(' or ') || 'another method';
+
+  if (hasProvenKey && methodsInsteadOfKeys === null) {
+    return { reason: 'it knows the key, and still refuses the login', hint: REFUSED_ACCOUNT_HINT };
+  }
+  if (hasProvenKey) {
+    return { reason: `it accepts the key, and then wants a second factor (${methods})`, hint: KEY_ALONE_HINT };
+  }
+  if (methodsInsteadOfKeys !== null) return { reason: `it asks for ${methods}, not for a key`, hint: KEY_ALONE_HINT };
+  return { reason: signingError, hint: signingError === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT };
 }
 
 const quoteBanner = (banner: string): string => lastWordsOf(banner) && ` It says "${lastWordsOf(banner)}".`;
@@ -110,6 +115,7 @@ export function loginError(error: SshError, target: SshTarget, evidence: LoginEv
   const { address, host, port } = target;
   const { level, code, message } = error;
   const name = sshHostName(host, port);
+
   if (level === 'handshake' && /no matching/i.test(message)) {
     return new DeployError({
       code: 'E_SSH_ALGORITHMS',
@@ -118,25 +124,29 @@ export function loginError(error: SshError, target: SshTarget, evidence: LoginEv
       hint: 'Allow curve25519-sha256 and a host key type that is pinned in its sshd_config.',
     });
   }
+
   // Only an error of the socket can mean that nothing has answered. All others are about what a server has sent.
-  if (level !== 'client-socket' || evidence.refusalLine !== '' || code === 'ECONNRESET' || code === 'EPIPE')
-    return closedBeforeLoginError(target, message, evidence);
+  const hasServerAnswered =
+    level !== 'client-socket' || evidence.refusalLine !== '' || code === 'ECONNRESET' || code === 'EPIPE';
+  if (hasServerAnswered) return closedBeforeLoginError(target, message, evidence);
+
   return sshUnreachableError(address, name, typeof code === 'string' ? code : message);
 }
 
 /** Returns the error for an SSH server that closed the connection before the login was complete. */
 export function closedBeforeLoginError(
   { address, host, port }: SshTarget,
-  why: string,
+  reason: string,
   { refusalLine, banner, negotiator }: LoginEvidence,
 ): DeployError {
   const problem: Problem = {
     code: 'E_CONNECTION_REFUSED_EARLY',
     host: address,
     step: null,
-    message: `${sshHostName(host, port)} closed the connection before the login was done: ${refusalLine === '' ? why : `it says "${refusalLine}"`}.${quoteBanner(banner)}`,
+    message: `${sshHostName(host, port)} closed the connection before the login was done: ${refusalLine === '' ? reason : `it says "${refusalLine}"`}.${quoteBanner(banner)}`,
     hint: negotiator.hasProvenKey ? REFUSED_ACCOUNT_HINT : TEMPORARY_REFUSAL_HINT,
   };
+
   return refusalLine === '' ? new DeployError(problem) : new RetryableLoginError(problem, { action: 'wait' });
 }
 
@@ -155,6 +165,7 @@ export const linkInBanner = (banner: string): string | null =>
 export function stalledLoginError(address: string, name: string, limitSeconds: number, banner: string): DeployError {
   const link = linkInBanner(banner);
   const check = link === null ? 'Check' : 'If that is a login page, open it, and run this again. Otherwise check';
+
   return new StalledLoginError({
     code: 'E_SSH_TIMEOUT',
     host: address,
@@ -176,13 +187,14 @@ export const TEMPORARY_REFUSAL_HINT =
  * @returns a function that returns that line; '' if the server has greeted or sent nothing
  */
 export function captureSshdRefusalMessage(stream: Duplex): () => string {
-  let words = '';
+  let refusalLine = '';
   stream.once('data', (chunk: Buffer) => {
     const [line = ''] = chunk
       .subarray(0, MAX_REFUSAL_BYTES)
       .toString('latin1')
       .split(/[\r\n]/);
-    if (!line.startsWith('SSH-')) words = line;
+    if (!line.startsWith('SSH-')) refusalLine = line;
   });
-  return () => words;
+
+  return () => refusalLine;
 }

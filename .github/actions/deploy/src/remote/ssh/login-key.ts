@@ -57,6 +57,7 @@ function singleKeyAgent(publicKey: Buffer | ParsedKey, sign: Sign, accepted: Key
       });
     }
   }
+
   return new SingleKeyAgent();
 }
 
@@ -81,6 +82,7 @@ export const isSupportedKey = (publicKey: Buffer): boolean => !(ssh2.utils.parse
 export function loginKeyFromSshAgent(socket: string, publicKey: Buffer): LoginKey {
   const agent = ssh2.createAgent(socket);
   const sign: Sign = (data, options, done) => agent.sign(publicKey, data, options, done);
+
   return {
     file: null,
     publicKey,
@@ -102,15 +104,15 @@ export class PrivateKeyFile implements LoginKey {
   #isPassphraseRefused = false;
 
   /**
-   * @param pub the file's public half, from the file beside it, or null
-   * @param ask returns the passphrase, or null if the right one is not given
+   * @param publicKey the file's public half, from the file beside it, or null
+   * @param askPassphrase returns the passphrase, or null if the right one is not given
    * @throws DeployError E_KEY_FORMAT if it is no private key that ssh2 can use
    */
-  constructor(file: string, text: string, pub: Buffer | null, ask: () => Promise<string | null>) {
+  constructor(file: string, text: string, publicKey: Buffer | null, askPassphrase: () => Promise<string | null>) {
     this.file = file;
     this.#text = text;
-    this.#askPassphrase = ask;
-    this.#publicKey = publicKeyOf(text) ?? pub;
+    this.#askPassphrase = askPassphrase;
+    this.#publicKey = publicKeyOf(text) ?? publicKey;
     if (!needsPassphrase(text, null)) this.#open(null);
   }
 
@@ -129,6 +131,7 @@ export class PrivateKeyFile implements LoginKey {
 
   login(username: string, accepted: KeyAccepted): AnyAuthMethod {
     if (this.#key !== null) return loginWithPrivateKey(this.#key)(username, accepted);
+
     const sign: Sign = (data, options, done) => {
       // Another machine may have needed the passphrase in the meantime.
       if (this.#key !== null) return signWith(this.#key)(data, options, done);
@@ -157,11 +160,9 @@ export class PrivateKeyFile implements LoginKey {
  */
 const AGENT_TIMEOUT_MS = 3000;
 
-/**
- * The ssh-agent message types that ask for the list of keys and return it: SSH_AGENTC_REQUEST_IDENTITIES and
- * SSH_AGENT_IDENTITIES_ANSWER in draft-ietf-sshm-ssh-agent.
- */
-const [ASK, ANSWER] = [11, 12];
+/** The message type that asks ssh-agent for its keys. Both types are from draft-ietf-sshm-ssh-agent. */
+const SSH_AGENTC_REQUEST_IDENTITIES = 11;
+const SSH_AGENT_IDENTITIES_ANSWER = 12;
 
 /**
  * Lists the public keys of an ssh-agent, in the binary format of the SSH protocol. ssh2's own function would silently
@@ -171,21 +172,25 @@ const [ASK, ANSWER] = [11, 12];
 export function listAgentKeys(socketPath: string): Promise<readonly Buffer[]> {
   const socket = connect(socketPath);
   let answer = Buffer.alloc(0);
+
   return new Promise<readonly Buffer[]>(resolve => {
-    const none = () => resolve([]);
-    socket.setTimeout(AGENT_TIMEOUT_MS, none).on('error', none).on('close', none);
+    const resolveWithoutKeys = () => resolve([]);
+    socket
+      .setTimeout(AGENT_TIMEOUT_MS, resolveWithoutKeys)
+      .on('error', resolveWithoutKeys)
+      .on('close', resolveWithoutKeys);
     socket.on('data', chunk => {
       answer = Buffer.concat([answer, chunk]);
-      const whole = readSshString(answer);
-      if (whole !== null) resolve(parseIdentities(whole));
+      const message = readSshString(answer);
+      if (message !== null) resolve(parseIdentities(message));
     });
-    socket.write(Buffer.from([0, 0, 0, 1, ASK]));
+    socket.write(Buffer.from([0, 0, 0, 1, SSH_AGENTC_REQUEST_IDENTITIES]));
   }).finally(() => socket.destroy());
 }
 
 /** Extracts the public keys from ssh-agent's list: a type byte, the number of keys, then each key and its comment. */
 function parseIdentities(answer: Buffer): readonly Buffer[] {
-  const strings = answer[0] === ANSWER ? readSshStrings(answer, 5) : null;
+  const strings = answer[0] === SSH_AGENT_IDENTITIES_ANSWER ? readSshStrings(answer, 5) : null;
   return (strings ?? []).filter((_, index) => index % 2 === 0);
 }
 
@@ -209,9 +214,11 @@ let lastKey: CachedKey | null = null;
  */
 export function readPrivateKey(keyText: string, passphrase: string | null): ParsedKey {
   // ssh2 needs most of a second to decrypt a key, so do it once for the run and not once for each machine.
-  if (lastKey?.keyText !== keyText || lastKey.passphrase !== passphrase)
+  if (lastKey?.keyText !== keyText || lastKey.passphrase !== passphrase) {
     // An empty secret means no passphrase. ssh-keygen reads only the first line of a passphrase.
     lastKey = { keyText, passphrase, key: parsePrivateKey(keyText, passphrase?.replace(/[\r\n]+$/, '') || null) };
+  }
+
   return lastKey.key;
 }
 
@@ -222,9 +229,9 @@ class PassphraseError extends DeployError {
 }
 
 /** Returns true if the key is encrypted, and this passphrase is missing or wrong. */
-export function needsPassphrase(given: string, passphrase: string | null): boolean {
+export function needsPassphrase(keyText: string, passphrase: string | null): boolean {
   try {
-    readPrivateKey(given, passphrase);
+    readPrivateKey(keyText, passphrase);
     return false;
   } catch (error) {
     return error instanceof PassphraseError;
@@ -238,52 +245,68 @@ const MAGIC = 'openssh-key-v1\0';
  * passphrase.
  * @returns null for older formats
  */
-export function publicKeyOf(given: string): Buffer | null {
-  const [, , body = ''] = WHOLE_KEY.exec(repairPastedKey(given)) ?? [];
+export function publicKeyOf(keyText: string): Buffer | null {
+  const [, , body = ''] = WHOLE_KEY.exec(repairPastedKey(keyText)) ?? [];
   const bytes = Buffer.from(body, 'base64');
   if (!bytes.toString('latin1').startsWith(MAGIC)) return null;
+
   // Skip the four fields before the public key: cipher, key derivation, its options, and the number of keys.
-  let at = MAGIC.length;
-  for (let skipped = 0; skipped < 3; skipped += 1) at += 4 + (readSshString(bytes, at)?.length ?? 0);
-  return readSshString(bytes, at + 4);
+  let offset = MAGIC.length;
+  for (let skipped = 0; skipped < 3; skipped += 1) offset += 4 + (readSshString(bytes, offset)?.length ?? 0);
+  return readSshString(bytes, offset + 4);
 }
 
-function parsePrivateKey(given: string, passphrase: string | null): ParsedKey {
-  const text = repairPastedKey(given);
-  if (text === '')
+/** @throws DeployError E_KEY_FORMAT if the text is no whole private key, or has a format that ssh2 cannot read */
+function assertPrivateKeyFormat(text: string): void {
+  if (text === '') {
     throw keyFormatError(
       'The SSH key is empty.',
       'Check that the secret is set, and that this job names the environment that has it.',
     );
+  }
+
   if (/^(ssh-|ecdsa-)/.test(text) || text.includes('BEGIN PUBLIC KEY') || text.includes('BEGIN SSH2 PUBLIC KEY')) {
     throw keyFormatError('The SSH key is a public key.', `Give the private one, the file without .pub. ${PASTE_HINT}`);
   }
+
   if (text.includes('BEGIN PRIVATE KEY') || text.includes('BEGIN ENCRYPTED PRIVATE KEY')) {
     throw keyFormatError(
       'The SSH key is in PKCS#8 format.',
       'Convert a copy to OpenSSH format: `ssh-keygen -p -N "" -f COPY`, and give that.',
     );
   }
+
   if (text.includes('PuTTY-User-Key-File')) {
     throw keyFormatError(
       'The SSH key is in PuTTY format.',
       'Convert it: `puttygen KEY.ppk -O private-openssh -o KEY`.',
     );
   }
-  if (!text.includes('-----BEGIN'))
+
+  if (!text.includes('-----BEGIN')) {
     throw keyFormatError('The SSH key is not a private key: it has no BEGIN line.', PASTE_HINT);
+  }
   if (!text.includes('-----END')) throw keyFormatError('The SSH key is cut off: it has no END line.', PASTE_HINT);
+}
+
+function parsePrivateKey(keyText: string, passphrase: string | null): ParsedKey {
+  const text = repairPastedKey(keyText);
+  assertPrivateKeyFormat(text);
+
   const key = ssh2.utils.parseKey(text, passphrase ?? undefined);
   if (!(key instanceof Error) && key.isPrivateKey()) return key;
-  const why = key instanceof Error ? key.message : '';
-  if (/no passphrase given/i.test(why)) {
+
+  const reason = key instanceof Error ? key.message : '';
+  if (/no passphrase given/i.test(reason)) {
     throw new PassphraseError(
       'The SSH key is protected by a passphrase, and none was given.',
       'Give the input ssh-passphrase (in a terminal SSH_PASSPHRASE), or a key without one.',
     );
   }
-  if (/bad passphrase|integrity check|bad decrypt/i.test(why))
+  if (/bad passphrase|integrity check|bad decrypt/i.test(reason)) {
     throw new PassphraseError('The passphrase of the SSH key is wrong.', 'Correct ssh-passphrase.');
+  }
+
   throw keyFormatError(
     'The SSH key cannot be read: it is damaged, or of a kind that is not supported.',
     `Use an Ed25519 or RSA key in OpenSSH format. ${PASTE_HINT}`,
@@ -297,10 +320,11 @@ const WHOLE_KEY = /(-----BEGIN [A-Z ]+-----)(.*?)(-----END [A-Z ]+-----)/s;
  * surrounding quotes or a variable name, indentation, base64 or UTF-16 encoding, spaces in place of line breaks, and
  * dashes that a word processor has joined.
  */
-function repairPastedKey(given: string): string {
-  const text = decodeIfBase64(plainText(given));
+function repairPastedKey(keyText: string): string {
+  const text = decodeIfBase64(plainText(keyText));
   const [, begin, body = '', end] = WHOLE_KEY.exec(text) ?? [];
   if (begin === undefined) return text;
+
   const lines = body.trim().split(body.trim().includes('\n') ? '\n' : /\s+/);
   return `${[begin, ...lines.map(line => line.trim()), end].join('\n')}\n`;
 }
@@ -309,8 +333,8 @@ function repairPastedKey(given: string): string {
  * Cleans up the text of a pasted key: removes the NULs of UTF-16 that was read as UTF-8, and resolves escapes such as
  * `\n`. That is safe because a real key contains no backslash.
  */
-const plainText = (given: string): string =>
-  normalizeToAscii(given)
+const plainText = (keyText: string): string =>
+  normalizeToAscii(keyText)
     .replaceAll('\0', '')
     .replaceAll(/\\r|\r(?=\n)/g, '')
     .replaceAll(/\\n|\r/g, '\n')
@@ -320,6 +344,7 @@ const plainText = (given: string): string =>
 
 function decodeIfBase64(text: string): string {
   if (text.includes('-----BEGIN') || !/^[A-Za-z0-9+/=\s]+$/.test(text)) return text;
+
   const decoded = Buffer.from(text, 'base64').toString('utf8');
   return decoded.includes('-----BEGIN') ? plainText(decoded) : text;
 }

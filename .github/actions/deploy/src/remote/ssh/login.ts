@@ -81,11 +81,19 @@ export async function logInOverSsh(
   tunnel: SshRouteRequest['tunnel'],
 ): Promise<Client> {
   const request = { server: access, tunnel, limitSeconds: options.limitSeconds, signal: options.signal };
+
   try {
-    const usual = keyringOf(options.credentials);
-    const { sshConfig } = usual;
-    if (sshConfig === null)
-      return await logInWithRetries({ target: access, options, keyring: usual, dial: declaredDialer(request) });
+    const defaultKeyring = keyringOf(options.credentials);
+    const { sshConfig } = defaultKeyring;
+    if (sshConfig === null) {
+      return await logInWithRetries({
+        target: access,
+        options,
+        keyring: defaultKeyring,
+        dial: declaredDialer(request),
+      });
+    }
+
     const keyring = await sshConfig.keysFor(access);
     const login = { target: access, options: { ...options, credentials: keyring }, keyring };
     const showLink = (link: string) =>
@@ -99,10 +107,11 @@ export async function logInOverSsh(
   }
 }
 
-function logInWithRetries(given: Omit<LoginContext, 'refusedKeys'>): Promise<Client> {
-  return given.keyring.runLogin(async () => {
-    const login = { ...given, refusedKeys: new Set<LoginKey>() };
+function logInWithRetries(context: Omit<LoginContext, 'refusedKeys'>): Promise<Client> {
+  return context.keyring.runLogin(async () => {
+    const login = { ...context, refusedKeys: new Set<LoginKey>() };
     const tries = { attempts: 0, roundsWithWrongKeys: 0, refusingLoginsSinceMs: null };
+
     for (;;) {
       try {
         return await raceTwoLogins(login);
@@ -128,19 +137,25 @@ interface RetryState {
 async function applyRemedy(error: unknown, login: LoginContext, tries: RetryState): Promise<void> {
   const remedy = error instanceof RetryableLoginError ? error.remedy : null;
   tries.attempts += 1;
+
   if (remedy?.action === 'unlock') return unlock(remedy.key, login);
+
   if (remedy?.action === 'go on') {
     tries.roundsWithWrongKeys += 1;
     if (tries.roundsWithWrongKeys === MAX_KEY_ROUNDS) throw error;
     for (const key of remedy.refusedKeys) login.refusedKeys.add(key);
     return;
   }
+
   if (remedy?.action === 'wait') {
     tries.refusingLoginsSinceMs ??= performance.now();
     if (performance.now() - tries.refusingLoginsSinceMs > REFUSAL_WAIT_MS) throw error;
-  } else if (!isTransientLoginError(error) || tries.attempts >= MAX_ATTEMPTS) throw error;
-  const ms = Math.min(LONGEST_PAUSE_MS, 100 * 2 ** tries.attempts * (0.5 + Math.random()));
-  await sleep(ms, undefined, { signal: login.options.signal }).catch(() => {
+  } else if (!isTransientLoginError(error) || tries.attempts >= MAX_ATTEMPTS) {
+    throw error;
+  }
+
+  const pauseMs = Math.min(LONGEST_PAUSE_MS, 100 * 2 ** tries.attempts * (0.5 + Math.random()));
+  await sleep(pauseMs, undefined, { signal: login.options.signal }).catch(() => {
     throw sshCancelledError(login.target.address);
   });
 }
@@ -162,6 +177,7 @@ interface LoginContext {
 /** Asks the user for a key's passphrase. If none is given, the next login attempt uses the other keys. */
 async function unlock(key: LoginKey, { target, options, keyring }: LoginContext): Promise<void> {
   if (key.publicKey !== null) keyring.accept(key);
+
   await withDeadline(key.unlock(), {
     // Set no real time limit here, because the passphrase prompt has its own.
     limitMs: 2 ** 31 - 1,
@@ -177,16 +193,18 @@ async function unlock(key: LoginKey, { target, options, keyring }: LoginContext)
 async function raceTwoLogins(login: LoginContext): Promise<Client> {
   const { options } = login;
   options.counters.connections += 1;
-  const over = new AbortController();
-  const stoppable = { ...login, options: { ...options, signal: AbortSignal.any([options.signal, over.signal]) } };
+  const raceEnded = new AbortController();
+  const stoppable = { ...login, options: { ...options, signal: AbortSignal.any([options.signal, raceEnded.signal]) } };
+
   const first = attemptLogin(stoppable);
   const second = sleep(options.limitSeconds * 500, undefined, { signal: stoppable.options.signal })
     .then(() => attemptLogin(stoppable))
     .catch(() => first);
+
   try {
     return await Promise.race([first, second]);
   } finally {
-    over.abort();
+    raceEnded.abort();
   }
 }
 
@@ -195,9 +213,11 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
   const { address, host, port } = target;
   const { limitSeconds, signal } = options;
   const client = new ssh2.Client();
+
   let stream: Duplex | null = null;
-  let over = false;
+  let hasGivenUp = false;
   let hasAnswered = false;
+
   let banners = '';
   let linkTimer: NodeJS.Timeout | undefined;
   client.on('banner', text => {
@@ -206,18 +226,21 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
     clearTimeout(linkTimer);
     if (link !== null) linkTimer = setTimeout(() => login.showLink?.(link), LINK_DELAY_MS);
   });
-  const work = async () => {
+
+  const connectAndLogIn = async () => {
     stream = await dial();
     stream.on('error', () => undefined);
-    if (over) return void stream.destroy();
+    if (hasGivenUp) return void stream.destroy();
+
     const done = handshake(client, stream, login);
     stream.once('data', () => {
       hasAnswered = true;
     });
     await done;
   };
+
   try {
-    await withDeadline(work(), {
+    await withDeadline(connectAndLogIn(), {
       limitMs: limitSeconds * 1000,
       timeoutError: () =>
         hasAnswered
@@ -227,7 +250,7 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
     });
     return client;
   } catch (error) {
-    over = true;
+    hasGivenUp = true;
     client.destroy();
     (stream as Duplex | null)?.destroy();
     throw error;
@@ -239,24 +262,26 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
 async function handshake(client: Client, stream: Duplex, login: LoginContext): Promise<void> {
   const { target, options, keyring, refusedKeys } = login;
   const { host, port, user } = target;
-  const pin = hostKeyCheckFor(host, port, target.host_key, options.knownHosts);
+  const hostKeyCheck = hostKeyCheckFor(host, port, target.host_key, options.knownHosts);
   // Offer keys from the start. The usual first attempt with the method `none` would cost a round trip, and one of
   // sshd's MaxAuthTries.
   const negotiator = new SshKeyNegotiator(
     user,
     keyring.keysInOrder().filter(key => !refusedKeys.has(key)),
   );
-  let refusal: DeployError | null = null;
+
+  let hostKeyError: DeployError | null = null;
   let signingError = '';
   let banner = '';
-  let words = () => '';
+  let refusalLine = () => '';
   const evidence = (): LoginEvidence => ({
     credentials: options.credentials,
     negotiator,
     signingError,
     banner,
-    refusalLine: words(),
+    refusalLine: refusalLine(),
   });
+
   const config: ConnectConfig = {
     host,
     port,
@@ -266,42 +291,46 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
     // Send keepalives, so that the connection counts as lost once the machine has been silent for twice `limitSeconds`.
     keepaliveInterval: options.limitSeconds * 500,
     keepaliveCountMax: 3,
-    algorithms: { ...ALGORITHMS, serverHostKey: [...pin.algorithms] } as ConnectConfig['algorithms'] & object,
+    algorithms: { ...ALGORITHMS, serverHostKey: [...hostKeyCheck.algorithms] } as ConnectConfig['algorithms'] & object,
     hostVerifier: (shown: Buffer) => {
       try {
-        pin.check(shown);
+        hostKeyCheck.check(shown);
         return true;
       } catch (error) {
         if (!(error instanceof DeployError)) throw error;
-        refusal = error;
+        hostKeyError = error;
         return false;
       }
     },
     sock: stream as NonNullable<ConnectConfig['sock']>,
   };
+
   await new Promise<void>((resolve, reject) => {
     client.once('ready', () => {
-      const right = negotiator.offered.at(-1);
-      if (right !== undefined) keyring.accept(right);
+      const acceptedKey = negotiator.offered.at(-1);
+      if (acceptedKey !== undefined) keyring.accept(acceptedKey);
       // A bastion's channel stays half open when the machine hangs up, and ssh2 ends its commands only on 'close'.
       stream.once('end', () => stream.destroy());
       resolve();
     });
+
     client.on('banner', text => {
       banner = text;
     });
     client.on('error', (error: SshError) => {
       // After an agent's error, ssh2 tries the next key, and in the end reports only that no key was left.
       if (error.level === 'agent') signingError = error.message;
-      else reject(refusal ?? keysRefusedError(error, target, evidence()) ?? loginError(error, target, evidence()));
+      else reject(hostKeyError ?? keysRefusedError(error, target, evidence()) ?? loginError(error, target, evidence()));
     });
+
     // Listen for 'end' too: a channel of a bastion may end without ever closing.
-    const hungUp = () => reject(refusal ?? closedBeforeLoginError(target, 'it hung up', evidence()));
+    const hungUp = () => reject(hostKeyError ?? closedBeforeLoginError(target, 'it hung up', evidence()));
     client.once('end', hungUp).once('close', hungUp);
+
     // Turn off Nagle's algorithm, or each request would wait up to 40 ms for the acknowledgement of the last packet.
     client.once('connect', () => client.setNoDelay());
     client.connect(config);
     // Listen only after `client.connect`: ssh2 has paused the stream until it listens itself.
-    words = captureSshdRefusalMessage(stream);
+    refusalLine = captureSshdRefusalMessage(stream);
   });
 }

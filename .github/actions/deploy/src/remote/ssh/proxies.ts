@@ -36,16 +36,22 @@ export class SshProxies {
   async streamTo(machine: SshSettings, wait: ProxyWait): Promise<Duplex> {
     const { proxyJump, proxyCommand, user } = machine;
     const name = proxyNameOf(machine) ?? '';
+
     if (proxyJump === null) {
       if (machine.proxyUseFdpass) throw new FdpassFailure('this program does not support ProxyUseFdpass');
+
       const command = expandSshTokens(proxyCommand ?? '', machine);
-      if (command === null)
+      if (command === null) {
         throw new ProxyFailure(`a shell would misread the user name ${user}, so write it there in place of %r`);
+      }
       return this.#start(name, () => startProxyCommand(command), wait);
     }
+
     const hops = expandSshTokens(proxyJump, machine) ?? proxyJump;
     if (process.platform === 'win32') return this.#start(name, () => startUnsharedJump(hops, machine), wait);
-    return (await (this.#jumpLogins.get(hops) ?? this.#logIn(name, hops, wait))).streamTo(machine, wait);
+
+    const login = await (this.#jumpLogins.get(hops) ?? this.#logIn(name, hops, wait));
+    return login.streamTo(machine, wait);
   }
 
   /** A login that has never worked is not repeated for the next machine: wrong logins get an address banned. */
@@ -53,13 +59,15 @@ export class SshProxies {
     const login = this.#attend(name, wait, attended => JumpHostLogin.open(hops, wait.limitSeconds, attended));
     const forget = () => this.#jumpLogins.delete(hops);
     this.#jumpLogins.set(hops, login);
+
     login.then(
-      open => {
+      openLogin => {
         this.#provenJumps.add(hops);
-        open.onEnd(forget);
+        openLogin.onEnd(forget);
       },
       () => this.#provenJumps.has(hops) && forget(),
     );
+
     return login;
   }
 
@@ -69,6 +77,7 @@ export class SshProxies {
       await this.#firstStart;
       return this.#startSlots.run(() => streamOfProxy(start(), wait));
     }
+
     const stream = this.#attend(name, wait, attended => streamOfProxy(start(), attended));
     this.#firstStart = stream.catch(() => undefined);
     return stream;

@@ -25,6 +25,7 @@ export const SURVIVE_CTRL_C = "trap '' INT";
 /** Starts a ProxyCommand in the person's shell, as `ssh` does. */
 export function startProxyCommand(command: string): ChildProcessWithoutNullStreams {
   if (process.platform === 'win32') return spawn(command, { ...outsideRepository(), shell: true });
+
   const words = [process.env['SHELL'] || '/bin/sh', '-c', `exec ${command}`];
   return spawn('/bin/sh', ['-c', `${SURVIVE_CTRL_C}; exec "$@"`, 'sh', ...words], outsideRepository());
 }
@@ -35,36 +36,38 @@ export async function waitForProxy(
   ready: Promise<void>,
   { limitSeconds, signal, show }: ProxyWait,
 ): Promise<void> {
-  let said = '';
-  const keep = (chunk: Buffer) => {
-    said = `${said}${chunk}`.slice(-KEPT_CHARACTERS);
+  let output = '';
+  const keepOutput = (chunk: Buffer) => {
+    output = `${output}${chunk}`.slice(-KEPT_CHARACTERS);
   };
-  const pass = (chunk: Buffer) => show?.(String(chunk));
-  child.stdout.on('data', keep);
-  child.stderr.on('data', keep).on('data', pass);
+  const showOutput = (chunk: Buffer) => show?.(String(chunk));
+  child.stdout.on('data', keepOutput);
+  child.stderr.on('data', keepOutput).on('data', showOutput);
   child.stdin.on('error', () => undefined);
+
   const ended = new Promise<never>((_, reject) => {
     child.on('error', ({ message }) => reject(new ProxyFailure(message)));
     child.once('close', (code, killedBy) =>
-      reject(new ProxyFailure(lastWordsOf(said) || `it ended with ${killedBy ?? `exit code ${code}`}`)),
+      reject(new ProxyFailure(lastWordsOf(output) || `it ended with ${killedBy ?? `exit code ${code}`}`)),
     );
   });
+
   try {
     await withDeadline(Promise.race([ready, ended]), {
       limitMs: limitSeconds * 1000,
-      timeoutError: () => new ProxyFailure(lastWordsOf(`${said}\nno answer within ${limitSeconds} s`)),
+      timeoutError: () => new ProxyFailure(lastWordsOf(`${output}\nno answer within ${limitSeconds} s`)),
       abortSignals: [[signal, () => new ProxyFailure('cancelled')]],
     });
   } catch (error) {
-    stop(child);
+    stopProxy(child);
     throw error;
   } finally {
-    child.stdout.off('data', keep);
-    child.stderr.off('data', keep).off('data', pass);
+    child.stdout.off('data', keepOutput);
+    child.stderr.off('data', keepOutput).off('data', showOutput);
   }
 }
 
-function stop(child: ChildProcessWithoutNullStreams): void {
+function stopProxy(child: ChildProcessWithoutNullStreams): void {
   for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
   child.kill();
   child.unref();
@@ -82,27 +85,30 @@ export async function streamOfProxy(child: ChildProcessWithoutNullStreams, wait:
     write: (chunk, _encoding, done) => void child.stdin.write(chunk, () => done()),
     final: done => void child.stdin.end(() => done()),
     destroy: (error, done) => {
-      stop(child);
+      stopProxy(child);
       done(error);
     },
   });
-  const pass = (chunk: Buffer) => void (stream.push(chunk) || child.stdout.pause());
+
+  const forwardChunk = (chunk: Buffer) => void (stream.push(chunk) || child.stdout.pause());
   const greeted = new Promise<void>(resolve => {
-    let start = '';
+    let received = '';
     // A proxy may print lines of its own before the server's greeting.
-    const look = (chunk: Buffer) => {
-      start = start.slice(-KEPT_CHARACTERS) + chunk.toString('latin1');
-      const at = start.search(/^SSH-/m);
-      if (at < 0) return;
+    const findGreeting = (chunk: Buffer) => {
+      received = received.slice(-KEPT_CHARACTERS) + chunk.toString('latin1');
+      const greetingAt = received.search(/^SSH-/m);
+      if (greetingAt < 0) return;
+
       child.stdout
-        .on('data', pass)
-        .off('data', look)
+        .on('data', forwardChunk)
+        .off('data', findGreeting)
         .once('close', () => stream.push(null));
-      pass(Buffer.from(start.slice(at), 'latin1'));
+      forwardChunk(Buffer.from(received.slice(greetingAt), 'latin1'));
       resolve();
     };
-    child.stdout.on('data', look).on('error', () => undefined);
+    child.stdout.on('data', findGreeting).on('error', () => undefined);
   });
+
   await waitForProxy(child, greeted, wait);
   return stream;
 }

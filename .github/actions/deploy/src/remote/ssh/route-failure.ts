@@ -21,12 +21,12 @@ export const sshCancelledError = (address: string): DeployError =>
     hint: 'Nothing was changed by that. Run it again.',
   });
 
-export const sshUnreachableError = (address: string, name: string, why: string): DeployError =>
+export const sshUnreachableError = (address: string, name: string, reason: string): DeployError =>
   new DeployError({
     code: 'E_UNREACHABLE',
     host: address,
-    message: `${name} cannot be reached over SSH: ${why}.`,
-    hint: REFUSED_SSH_PORT.sign.test(why)
+    message: `${name} cannot be reached over SSH: ${reason}.`,
+    hint: REFUSED_SSH_PORT.sign.test(reason)
       ? `${REFUSED_SSH_PORT.cause} ${REFUSED_SSH_PORT.todo} or correct \`ssh.port\`.`
       : 'Check that the machine is up, that its SSH server runs, and that this runner can reach it. `ssh.ssh_host` and `ssh.port` set the address.',
   });

@@ -53,8 +53,9 @@ export class SshRoutes {
 
   async settingsOf(server: SshDestination): Promise<SshSettings> {
     const settings = await this.#settings.get(server);
-    if (settings.rejection !== null)
+    if (settings.rejection !== null) {
       this.warnOnce('rejected-config', `~/.ssh/config is ignored, because \`ssh\` fails: ${settings.rejection}`);
+    }
     return settings;
   }
 
@@ -62,6 +63,7 @@ export class SshRoutes {
   async describeRoute({ server, tunnel }: SshRouteRequest): Promise<string[]> {
     const settings = await this.settingsOf(server);
     if (this.#bypassed.has(settings)) return [];
+
     const proxy = tunnel === null ? proxyNameOf(settings) : null;
     return [...(proxy === null ? [] : [proxy]), ...(isRenamedBySshConfig(settings) ? [placeText(settings)] : [])];
   }
@@ -74,16 +76,21 @@ export class SshRoutes {
     const settings = await this.settingsOf(request.server);
     const hasProxy = request.tunnel === null && proxyNameOf(settings) !== null;
     if ((await this.describeRoute(request)).length === 0) return work(declaredDialer(request));
+
     try {
       return await (hasProxy
         ? this.#throughProxy(request, settings, work)
         : work(declaredDialer(request, { host: settings.hostName, port: settings.port })));
     } catch (error) {
       if (!(error instanceof DeployError) || isFinal(error)) throw error;
+
       const failure = isRenamedBySshConfig(settings) ? withHostName(error, settings) : error;
-      const result = await work(declaredDialer(request)).catch((second: unknown) => {
-        throw second instanceof DeployError && !/^E_(AUTH|CANCELLED)$/.test(second.problem.code) ? failure : second;
+      const result = await work(declaredDialer(request)).catch((secondError: unknown) => {
+        const isRouteFailure =
+          secondError instanceof DeployError && !/^E_(AUTH|CANCELLED)$/.test(secondError.problem.code);
+        throw isRouteFailure ? failure : secondError;
       });
+
       this.warnOnce('bypassed-route', `${failure.message} The machine answers without that setting.`);
       this.#bypassed.add(settings);
       return result;
@@ -99,12 +106,13 @@ export class SshRoutes {
       this.#proxies.streamTo(settings, request).catch((error: unknown) => {
         throw error instanceof ProxyFailure ? proxyError(error, request, settings) : error;
       });
+
     // Open the first stream before the time limit of `work` begins, because the proxy may wait for a person.
-    const unused = [await dial()];
+    const unusedStreams = [await dial()];
     try {
-      return await work(async () => unused.pop() ?? dial());
+      return await work(async () => unusedStreams.pop() ?? dial());
     } finally {
-      unused.pop()?.destroy();
+      unusedStreams.pop()?.destroy();
     }
   }
 }
@@ -117,8 +125,11 @@ const withHostName = (error: DeployError, settings: SshSettings): DeployError =>
 function proxyError(failure: ProxyFailure, { server, signal }: SshRouteRequest, settings: SshSettings): DeployError {
   const { host, port, address = host } = server;
   if (signal.aborted) return sshCancelledError(address);
-  const [name, proxy] = [sshHostName(host, port), `${proxyNameOf(settings)} of ~/.ssh/config`];
+
+  const name = sshHostName(host, port);
+  const proxy = `${proxyNameOf(settings)} of ~/.ssh/config`;
   if (failure instanceof OnwardFailure) return sshUnreachableError(address, name, `${proxy} says: ${failure.message}`);
+
   return new BastionError({
     code: 'E_UNREACHABLE',
     host: address,
@@ -129,8 +140,10 @@ function proxyError(failure: ProxyFailure, { server, signal }: SshRouteRequest, 
 }
 
 function proxyHint(failure: ProxyFailure): string {
-  if (failure instanceof FdpassFailure)
+  if (failure instanceof FdpassFailure) {
     return 'Give this machine a ProxyJump, or `ProxyUseFdpass no` and a ProxyCommand that carries the data, such as `nc %h %p`.';
+  }
+
   return failure.message.includes('administratively prohibited')
     ? `Let the jump host forward ports. ${ALLOW_FORWARDING_HINT}.`
     : 'Try `ssh` to that machine: it takes the same route. Renew your login to the proxy, or correct ~/.ssh/config.';

@@ -58,7 +58,7 @@ export const sshConfigOptions = (): string[] =>
 /** Programs never start in the repository: a relative path would find its files, and on Windows even `ssh` would. */
 export const outsideRepository = (): { readonly cwd: string } => ({ cwd: homedir() });
 
-interface Printed {
+interface OpenSshOutput {
   readonly stdout: string;
   readonly stderr: string;
   /** The first complaint of an `ssh` that has failed; otherwise null. */
@@ -69,8 +69,8 @@ const firstComplaint = (stderr: string): string =>
   stderr.split(/\r?\n/).find(line => !/^(debug\d:|OpenSSH_|$)/.test(line)) ?? 'it gave no answer';
 
 /** Runs an `ssh` that connects to nothing. Returns its output; null if it is missing. */
-export const askOpenSsh = (args: readonly string[]): Promise<Printed | null> =>
-  new Promise<Printed | null>(resolve => {
+export const askOpenSsh = (args: readonly string[]): Promise<OpenSshOutput | null> =>
+  new Promise<OpenSshOutput | null>(resolve => {
     const options = { ...outsideRepository(), timeout: ASK_LIMIT_MS };
     execFile('ssh', [...sshConfigOptions(), ...args], options, (error, stdout, stderr) =>
       resolve(error?.code === 'ENOENT' ? null : { stdout, stderr, failure: error && firstComplaint(stderr) }),
@@ -101,30 +101,34 @@ export async function readSshSettings({
   port,
   user,
 }: Pick<SshDestination, 'host'> & Partial<SshDestination>): Promise<SshSettings> {
-  const given = user !== undefined && isPlainWord(user) ? ['-l', user] : [];
-  const printed = isPlainWord(host) ? await askOpenSsh(['-vGN', ...given, '--', host]) : null;
-  const lines = printed?.stdout.split(/\r?\n/) ?? [];
-  const all = (key: string) => lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []));
-  const first = (key: string) => all(key).find(value => value !== 'none') ?? null;
-  const names = { alias: host, hostName: first('hostname') ?? host };
-  const portOfFile = Number(first('port') ?? 22);
+  const userOption = user !== undefined && isPlainWord(user) ? ['-l', user] : [];
+  const output = isPlainWord(host) ? await askOpenSsh(['-vGN', ...userOption, '--', host]) : null;
+
+  const lines = output?.stdout.split(/\r?\n/) ?? [];
+  const valuesOf = (key: string) =>
+    lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []));
+  const firstValueOf = (key: string) => valuesOf(key).find(value => value !== 'none') ?? null;
+
+  const names = { alias: host, hostName: firstValueOf('hostname') ?? host };
+  const portOfFile = Number(firstValueOf('port') ?? 22);
   const takesPortOfFile =
     port === undefined ||
     port === portOfFile ||
     (isRenamedBySshConfig(names) &&
-      (portOfFile !== 22 || (await setsPort22([...given, '--', host]).catch(() => true))));
+      (portOfFile !== 22 || (await setsPort22([...userOption, '--', host]).catch(() => true))));
+
   return {
     ...names,
-    hostKeyAlias: first('hostkeyalias'),
-    user: user ?? first('user') ?? localAccount()?.username ?? '',
+    hostKeyAlias: firstValueOf('hostkeyalias'),
+    user: user ?? firstValueOf('user') ?? localAccount()?.username ?? '',
     port: takesPortOfFile ? portOfFile : port,
-    proxyJump: first('proxyjump'),
-    proxyCommand: first('proxycommand'),
-    proxyUseFdpass: first('proxyusefdpass') === 'yes',
-    rejection: printed?.failure ?? null,
-    identityFiles: all('identityfile'),
-    identityAgent: first('identityagent'),
-    files: printed?.stderr.match(/(?<=^debug1: Reading configuration data ).*/gm) ?? [],
+    proxyJump: firstValueOf('proxyjump'),
+    proxyCommand: firstValueOf('proxycommand'),
+    proxyUseFdpass: firstValueOf('proxyusefdpass') === 'yes',
+    rejection: output?.failure ?? null,
+    identityFiles: valuesOf('identityfile'),
+    identityAgent: firstValueOf('identityagent'),
+    files: output?.stderr.match(/(?<=^debug1: Reading configuration data ).*/gm) ?? [],
   };
 }
 
@@ -137,6 +141,7 @@ export function expandSshTokens(
   { alias, hostName, hostKeyAlias, port, user }: SshSettings,
 ): string | null {
   if (!isPlainWord(user) && text.match(/%./g)?.includes('%r')) return null;
+
   const account = localAccount();
   const values: Readonly<Record<string, string | number | undefined>> = {
     '%%': '%',
@@ -151,5 +156,6 @@ export function expandSshTokens(
     '%r': user,
     '%u': account?.username,
   };
+
   return text.replace(/%./g, token => String(values[token] ?? token));
 }

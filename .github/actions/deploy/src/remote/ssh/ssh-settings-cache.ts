@@ -12,6 +12,7 @@ async function testOfOwnEntry(files: readonly string[]): Promise<(host: string) 
   const texts = await Promise.all(files.map(file => readFile(file, 'utf8'))).catch(() => []);
   const text = texts.join('\n').replace(/["']/g, '');
   if (texts.length === 0 || MAY_DIFFER.test(text)) return () => true;
+
   const patterns = [...text.matchAll(/^\s*host\b(.*)/gim)]
     .flatMap(([, line = '']) => line.split(/[\s=,!]+/))
     .filter(pattern => pattern !== '*')
@@ -41,6 +42,7 @@ export class SshSettingsCache {
     const key = JSON.stringify([port, user]);
     const first = this.#firstAnswers.get(key) ?? askFirst(server);
     this.#firstAnswers.set(key, first);
+
     const { settings, holdsFor } = await first;
     if (settings.alias === host) return settings;
     return holdsFor(host) ? { ...settings, alias: host, hostName: host } : readSshSettings(server);
@@ -54,6 +56,7 @@ interface FirstAnswer {
 
 async function askFirst(server: SshDestination): Promise<FirstAnswer> {
   const settings = await readSshSettings(server);
+
   const { alias, hostName, proxyJump, proxyCommand, files } = settings;
   const mayHaveEntry = await testOfOwnEntry(files);
   const isGeneral = hostName === alias && (proxyJump ?? proxyCommand) === null && !mayHaveEntry(alias);
