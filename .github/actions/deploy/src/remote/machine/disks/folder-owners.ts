@@ -23,31 +23,40 @@ const parseBackend = (text: string): Backend => ({
  * Finds the data folders that hold the data of another BE, as be-entrypoint.sh does, and the empty ones whose data is on
  * another disk of the machine.
  * @param backendFacts the fact `be` of observe.sh for each BE
- * @param elsewhere three lines for each find: the empty folder, the folder with data, and the id in it
+ * @param elsewhere three lines for each empty folder whose data may be elsewhere: its path, the folder with data, and the id there
  */
 export function parseMisplacedFolders(
   backendFacts: readonly string[],
   elsewhere: string,
 ): Pick<ObservedMachine, 'misplaced_folders'> {
   const backends = backendFacts.map(parseBackend);
-  const finds = splitIntoLineGroups(elsewhere, 3).flatMap(([path = '', found_in = '', id = NO_ID]) => {
-    const seeker = backends.find(({ folders }) => folders.some(folder => folder.path === path));
-    if (seeker === undefined) return { service: 'starrocks-fe' as const, path, found_in };
-    const user = backends.find(({ folders }) => folders.some(folder => folder.path === found_in));
+
+  const dataElsewhere = splitIntoLineGroups(elsewhere, 3).flatMap(([path = '', found_in = '', id = NO_ID]) => {
+    const backend = backends.find(({ folders }) => folders.some(folder => folder.path === path));
+    if (backend === undefined) return { service: 'starrocks-fe' as const, path, found_in };
+
+    const userOfData = backends.find(({ folders }) => folders.some(folder => folder.path === found_in));
     // A BE finds its tablets in any of its folders. Without ids, the folder of another BE counts as that BE's.
-    const isItsData = user !== seeker && id === (seeker.recordedId ?? NO_ID) && (id !== NO_ID || user === undefined);
-    return isItsData ? { service: seeker.service, path, found_in } : [];
+    const hasItsId = id === (backend.recordedId ?? NO_ID);
+    const isItsData = userOfData !== backend && hasItsId && (id !== NO_ID || userOfData === undefined);
+    return isItsData ? { service: backend.service, path, found_in } : [];
   });
-  const all: MisplacedFolder[] = [...backends.flatMap(one => foldersOfOthers(one, backends)), ...finds];
-  return all.length === 0 ? {} : { misplaced_folders: all };
+
+  const misplaced: MisplacedFolder[] = [
+    ...backends.flatMap(backend => foldersOfOthers(backend, backends)),
+    ...dataElsewhere,
+  ];
+  return misplaced.length === 0 ? {} : { misplaced_folders: misplaced };
 }
 
-function foldersOfOthers({ service, recordedId, folders }: Backend, all: readonly Backend[]): MisplacedFolder[] {
-  const marked = folders.filter(({ id }) => id !== NO_ID);
-  const own = recordedId ?? marked[0]?.id;
-  const isOfNeighbour = (id: string): boolean => all.some(one => one.service !== service && one.recordedId === id);
-  const doAgree = marked.every(({ id }) => id === marked[0]?.id && !isOfNeighbour(id));
-  return marked
-    .filter(({ id }) => id !== own || isOfNeighbour(id))
+function foldersOfOthers({ service, recordedId, folders }: Backend, backends: readonly Backend[]): MisplacedFolder[] {
+  const foldersWithId = folders.filter(({ id }) => id !== NO_ID);
+  const ownId = recordedId ?? foldersWithId[0]?.id;
+  const isOfNeighbour = (id: string): boolean =>
+    backends.some(backend => backend.service !== service && backend.recordedId === id);
+  const doAgree = foldersWithId.every(({ id }) => id === foldersWithId[0]?.id && !isOfNeighbour(id));
+
+  return foldersWithId
+    .filter(({ id }) => id !== ownId || isOfNeighbour(id))
     .map(({ path }) => ({ service, path, ...(doAgree && { differs_only_from_state: true }) }));
 }

@@ -19,13 +19,13 @@ import { splitIntoLineGroups } from '../session/command-output.ts';
 
 /** @param clock the machine's time, in seconds */
 export function parseFeData(text: string, clock: number): FeData {
-  const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
-  const [meta, changed, loads] = [value('meta'), value('changed-settings'), value('loads')];
+  const value = (key: string): string | null => valueAfter(key, text);
+  const meta = value('meta');
   const recovery = RECOVERY_PHASES.find(phase => phase === value('recovery'));
-  const uncompared = [...text.matchAll(/^uncompared (\S+)$/gm)].flatMap(match => match[1] ?? []);
   const [, bytes, written] = /^last-image (\d+) (\d+)$/m.exec(text) ?? [];
   const image_journal_id = value('image') === null ? null : Number(value('image'));
   const cluster_id = /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null;
+
   return {
     metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
     image_journal_id,
@@ -38,21 +38,35 @@ export function parseFeData(text: string, clock: number): FeData {
     }),
     ...roleOf(text),
     ...(recovery !== undefined && { recovery }),
-    ...doubtsOf(text, () => value('joining') === null),
-    state: {
-      joined_cluster_id: value('member'),
-      joining: value('joining') !== null,
-      founding: value('founding') !== null,
-      metadata_refused: value('refused') !== null,
-      peers: [...new Set([...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []))].sort(),
-      ...(uncompared.length > 0 && { uncompared_backends: uncompared }),
-      ...(loads !== null && { load_record: loads }),
-      settings_before_upgrade: switchesOf(text),
-      ...unhealthyOf(text),
-      ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),
-      ...parseImageGuard(text),
-      ...(changed !== null && { changed_settings: changed.match(/\w+/g) ?? [] }),
-    },
+    ...possiblyOlderFoldersOf(text, () => value('joining') === null),
+    state: parseFeState(text),
+  };
+}
+
+/** Returns the rest of the first line that begins with `key`; null if there is no such line. */
+const valueAfter = (key: string, text: string): string | null =>
+  new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
+
+function parseFeState(text: string): FeData['state'] {
+  const value = (key: string): string | null => valueAfter(key, text);
+  const peers = [...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []);
+  const uncompared = [...text.matchAll(/^uncompared (\S+)$/gm)].flatMap(match => match[1] ?? []);
+  const loadRecord = value('loads');
+  const changedSettings = value('changed-settings');
+
+  return {
+    joined_cluster_id: value('member'),
+    joining: value('joining') !== null,
+    founding: value('founding') !== null,
+    metadata_refused: value('refused') !== null,
+    peers: [...new Set(peers)].sort(),
+    ...(uncompared.length > 0 && { uncompared_backends: uncompared }),
+    ...(loadRecord !== null && { load_record: loadRecord }),
+    settings_before_upgrade: switchesOf(text),
+    ...unhealthyOf(text),
+    ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),
+    ...parseImageGuard(text),
+    ...(changedSettings !== null && { changed_settings: changedSettings.match(/\w+/g) ?? [] }),
   };
 }
 
@@ -61,22 +75,30 @@ export function parseFeData(text: string, clock: number): FeData {
  * @param text for each folder with data, `age <folder>` and a line `<its stamp>,<that of state/>[,<its last write>]`
  * @param wasUsed whether the node has run with the nth of these folders. A new one has no stamp yet.
  */
-function doubtsOf(text: string, wasUsed: (nth: number) => boolean): Pick<FeData, 'possibly_older_folders'> {
-  const doubtful = [...text.matchAll(/^age (\/.*)\n(.*)$/gm)].flatMap(
-    ([, path = '', line = ''], nth): PossiblyOlderFolder[] => {
-      const [own = 0, kept = 0, written = 0] = line.split(',').map(word => (/^\d+$/.test(word) ? Number(word) : 0));
-      if (written > 0) return [{ path, evidence: 'write', epoch_seconds: written }];
-      return own < kept && wasUsed(nth) ? [{ path, evidence: 'stamp', epoch_seconds: kept }] : [];
-    },
-  );
-  return doubtful.length === 0 ? {} : { possibly_older_folders: doubtful };
+function possiblyOlderFoldersOf(
+  text: string,
+  wasUsed: (nth: number) => boolean,
+): Pick<FeData, 'possibly_older_folders'> {
+  const ages = [...text.matchAll(/^age (\/.*)\n(.*)$/gm)];
+
+  const folders = ages.flatMap(([, path = '', line = ''], nth): PossiblyOlderFolder[] => {
+    const seconds = line.split(',').map(word => (/^\d+$/.test(word) ? Number(word) : 0));
+    const [ownStamp = 0, stateStamp = 0, lastWrite = 0] = seconds;
+
+    if (lastWrite > 0) return [{ path, evidence: 'write', epoch_seconds: lastWrite }];
+    return ownStamp < stateStamp && wasUsed(nth) ? [{ path, evidence: 'stamp', epoch_seconds: stateStamp }] : [];
+  });
+
+  return folders.length === 0 ? {} : { possibly_older_folders: folders };
 }
 
 function roleOf(text: string): Pick<FeData, 'node_name' | 'role'> {
   // Java writes `\:` for each colon of an IPv6 address.
   const value = (key: string): string | undefined =>
     new RegExp(`^role ${key}=([\\w.:\\\\-]+)`, 'm').exec(text)?.[1]?.replaceAll('\\', '');
-  const [name, role] = [value('name'), value('role')];
+  const name = value('name');
+  const role = value('role');
+
   return {
     ...(name !== undefined && { node_name: name }),
     ...((role === 'FOLLOWER' || role === 'OBSERVER') && { role }),
@@ -88,9 +110,10 @@ function switchesOf(text: string): SettingsOverriddenForUpgrade | null {
   const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
   // Default this setting to false, because files from older releases of this program lack it.
   const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
-  const found = UPGRADE_SETTING_NAMES.map(key => [key, written.get(key)] as const);
-  return found.every(([, value]) => value !== undefined)
-    ? (Object.fromEntries(found) as SettingsOverriddenForUpgrade)
+
+  const settings = UPGRADE_SETTING_NAMES.map(key => [key, written.get(key)] as const);
+  return settings.every(([, value]) => value !== undefined)
+    ? (Object.fromEntries(settings) as SettingsOverriddenForUpgrade)
     : null;
 }
 
@@ -108,6 +131,7 @@ const FIRST_HEARTBEAT_MS = 60_000;
  */
 function foldersOfAdoptedBackend(container: Container | undefined, nowMs: number): string[] {
   if (container?.is_adopted !== true || container.state !== 'running') return [];
+
   const hasJoined = nowMs - Date.parse(container.started_at) > FIRST_HEARTBEAT_MS;
   return hasJoined ? Object.values(container.mount_sources_by_target) : [];
 }
@@ -119,30 +143,31 @@ export function parseBeData(
 ): [ServiceName, BeData] {
   const name = (/^name (.+)$/m.exec(text)?.[1] ?? 'starrocks-be') as ServiceName;
   const ids = [...text.matchAll(/^folder (.+)$/gm)].flatMap(match => match[1] ?? []);
-  const carried = ids.filter(id => id !== '-');
-  const storage = carried.length === 0 ? 'empty' : carried.length === ids.length ? 'whole' : 'partial';
-  const folders = storageFolders(
-    text,
-    ids,
-    host.be.find(be => be.name === name),
-  );
+  const clusterIds = ids.filter(id => id !== '-');
+  const storageWithData = clusterIds.length === ids.length ? 'whole' : 'partial';
+  const storage = clusterIds.length === 0 ? 'empty' : storageWithData;
+
+  const declared = host.be.find(be => be.name === name);
+  const folders = storageFolders(text, ids, declared);
   const container = containers.find(({ service }) => service === name);
   const inUse = foldersOfAdoptedBackend(container, nowMs);
   const lost = folders.flatMap(({ path, unmounted, hadData, hasData }) =>
     (hadData || inUse.includes(path)) && !hasData ? { path, unmounted } : [],
   );
+
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
   const drain = { initial_tablet_count: Number(tablets), elapsed_seconds: Math.max(0, Number(now) - Number(since)) };
   const owner_id = /^owner (.*)$/m.exec(text)?.[1];
   const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
+
   return [
     name,
     {
       storage,
-      cluster_id: carried[0] ?? null,
+      cluster_id: clusterIds[0] ?? null,
       joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
       ...(lost.length === 0 ? {} : { lost_folders: lost }),
-      ...doubtsOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
+      ...possiblyOlderFoldersOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
       ...(owner_id !== undefined && (owner_id === '' ? { is_unclaimed: true } : { owner_id })),
       ...(tablets === undefined ? {} : { drain }),
       ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
@@ -164,11 +189,12 @@ function storageFolders(text: string, ids: readonly string[], be: BeService | un
   const lines = (word: string) => [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
   const carried = new Set(lines('carried').map(path => basename(path)));
   const unmounted = lines('unmounted');
-  return (be?.folders.filter(folder => folder.use === 'storage') ?? []).map(({ host: path, container }, at) => ({
+
+  return (be?.folders.filter(folder => folder.use === 'storage') ?? []).map(({ host: path, container }, index) => ({
     path,
     unmounted: unmounted.includes(path),
     hadData: carried.has(basename(container)),
-    hasData: ids[at] !== '-',
+    hasData: ids[index] !== '-',
   }));
 }
 
@@ -186,10 +212,14 @@ export function parseDataMoveProgress(text: string, clock: number): Pick<Observe
   const copies = text.split(/^copy /m).flatMap((part): DataFolderCopy[] => {
     const path = part.split('\n', 1)[0] ?? '';
     const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
-    const [from, aside, tablets] = [word('from'), word('aside'), word('tablets')];
+    const from = word('from');
+    const aside = word('aside');
+    const tablets = word('tablets');
     if (from === undefined || aside === undefined) return [];
+
     const isNear = clock - Number(word('near') ?? 0) < NEAR_SECONDS;
-    const state = word('whole') !== undefined ? 'whole' : isNear ? 'near' : 'begun';
+    const unfinishedState = isNear ? 'near' : 'begun';
+    const state = word('whole') === undefined ? unfinishedState : 'whole';
     return [
       {
         path,
@@ -200,6 +230,7 @@ export function parseDataMoveProgress(text: string, clock: number): Pick<Observe
       },
     ];
   });
+
   return copies.length === 0 ? {} : { data_copies: copies };
 }
 
@@ -232,5 +263,5 @@ function parseDfRow(row: string): Pick<Disk, 'free_bytes' | 'total_bytes' | 'mou
   };
 }
 
-const accessOf = (said: string | undefined): Disk['access'] =>
-  said === 'writable' || said === 'read-only' ? said : 'forbidden';
+const accessOf = (word: string | undefined): Disk['access'] =>
+  word === 'writable' || word === 'read-only' ? word : 'forbidden';

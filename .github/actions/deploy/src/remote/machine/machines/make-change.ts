@@ -6,7 +6,7 @@ import makeChangeScript from './make-change.sh';
 /** The process name of the script that applies a fix to a machine, so that people can recognise it in `ps`. */
 export const MACHINE_FIX_PROCESS_NAME = 'starrocks-ha-change';
 
-function words(change: MachineChange): readonly string[] {
+function argumentsOf(change: MachineChange): readonly string[] {
   switch (change.kind) {
     case 'setting':
       return ['setting', SYSCTL_FILE, change.name, change.value];
@@ -26,5 +26,5 @@ export const machineFixCommand = (change: MachineChange): string =>
     '-c',
     shellQuote(minifyScript(makeChangeScript)),
     MACHINE_FIX_PROCESS_NAME,
-    ...words(change).map(shellQuote),
+    ...argumentsOf(change).map(shellQuote),
   ].join(' ');

@@ -34,10 +34,11 @@ const KINDS: readonly {
   {
     dockerInfoPattern: /\/var\/snap\//,
     whyUnfit: host => {
-      const hidden = foldersOf(host).find(folder => !SEEN_BY_SNAP.test(folder));
-      if (hidden === undefined) return null;
+      const hiddenFolder = foldersOf(host).find(folder => !SEEN_BY_SNAP.test(folder));
+      if (hiddenFolder === undefined) return null;
+
       return {
-        reason: `it is Docker from Ubuntu's snap, which cannot see ${hidden}`,
+        reason: `it is Docker from Ubuntu's snap, which cannot see ${hiddenFolder}`,
         fix: `${INSTALL} (docker-ce), in place of the snap. Or put deploy_dir and all data folders below /home.`,
       };
     },
@@ -79,9 +80,12 @@ export function whyDockerIsUnfit(
     ? undefined
     : KINDS.find(({ dockerInfoPattern }) => dockerInfoPattern.test(dockerInfoOutput));
   if (kind !== undefined) return kind.whyUnfit(host);
+
   const [, name = ''] = /^name (.+)$/m.exec(dockerInfoOutput) ?? [];
   // Compare hostnames only if docker talks to a remote endpoint, because a local daemon may have its own hostname.
-  if (/^(unix:|$)/.test(daemonEndpoint) || name === '' || hostname === '' || name === hostname) return null;
+  const isLocalEndpoint = /^(unix:|$)/.test(daemonEndpoint);
+  if (isLocalEndpoint || name === '' || hostname === '' || name === hostname) return null;
+
   return {
     reason: `the command docker reaches the Docker of another machine, ${name}`,
     fix: 'Take DOCKER_HOST out of the environment there (/etc/environment), or run `docker context use default`.',

@@ -19,11 +19,14 @@ const HELD = '.held/';
 
 /** Lets the hash or text of each waiting file count as that of its path, as long as the machine has an adopted container. */
 export function withHeldFiles(byPath: ByPath, containers: readonly InspectedContainer[]): ByPath {
-  const all = Object.entries(byPath);
+  const entries = Object.entries(byPath);
   const isWaiting = containers.some(({ container }) => container.is_adopted);
+
   return Object.fromEntries([
-    ...all.filter(([path]) => !path.startsWith(HELD)),
-    ...all.flatMap(([path, value]) => (isWaiting && path.startsWith(HELD) ? [[path.slice(HELD.length), value]] : [])),
+    ...entries.filter(([path]) => !path.startsWith(HELD)),
+    ...entries.flatMap(([path, value]) =>
+      isWaiting && path.startsWith(HELD) ? [[path.slice(HELD.length), value]] : [],
+    ),
   ]);
 }
 
@@ -42,46 +45,53 @@ interface FilesInPlace {
   readonly entrypoints: readonly string[];
 }
 
-type Found = Pick<OverwrittenFile, 'path' | 'container_path' | 'substitute' | 'is_shared'>;
+type MountedFile = Pick<OverwrittenFile, 'path' | 'container_path' | 'substitute' | 'is_shared'>;
 
 /** Returns the containers, each adopted one with the compiled files that it mounts and cannot start with. */
 export const withOverwrittenFiles = (
   host: CompiledHost,
-  all: readonly InspectedContainer[],
+  containers: readonly InspectedContainer[],
   placed: FilesInPlace,
 ): Container[] =>
-  all.map(one => {
-    const { container, handMadeContainer: hand } = one;
+  containers.map(inspected => {
+    const { container, handMadeContainer: handMade } = inspected;
     const service = nodeServicesOf(host).find(({ name }) => name === container.service);
-    if (container.is_adopted !== true || hand === null || service === undefined) return container;
-    const found = [...overwrittenConf(host, service, hand, placed), ...overwrittenEntrypoints(host, one, all, placed)];
-    const is_read_by_root = /^(root|0)?(:|$)/.test(hand.user ?? '');
-    const overwritten_files = found.map(file => ({ ...file, sha256: placed.hashes[file.path] ?? '', is_read_by_root }));
-    return found.length === 0 ? container : { ...container, overwritten_files };
+    if (container.is_adopted !== true || handMade === null || service === undefined) return container;
+
+    const files = [
+      ...overwrittenConf(host, service, handMade, placed),
+      ...overwrittenEntrypoints(host, inspected, containers, placed),
+    ];
+    const is_read_by_root = /^(root|0)?(:|$)/.test(handMade.user ?? '');
+    const overwritten_files = files.map(file => ({ ...file, sha256: placed.hashes[file.path] ?? '', is_read_by_root }));
+    return files.length === 0 ? container : { ...container, overwritten_files };
   });
 
 /** A compiled conf takes its values from the variables of our entrypoint, and expects the data where we mount it. */
 function overwrittenConf(
   host: CompiledHost,
   service: NodeService,
-  hand: HandMadeContainer,
+  handMade: HandMadeContainer,
   { texts }: FilesInPlace,
-): Found[] {
+): MountedFile[] {
   const { kind } = service;
-  const mounts = hand.mount_sources_by_target;
+  const mounts = handMade.mount_sources_by_target;
   const path = confPath(host, service.name);
   const text = texts.get(path) ?? '';
+
   // In the image of a compute node, the folder cn is a link to be.
   const container_path = [kind, 'cn']
     .map(home => `/opt/starrocks/${home}/conf/${path.split('/').at(-1)}`)
-    .find(one => hostPathOf(one, mounts) === `${host.deploy_dir}/${path}`);
+    .find(candidate => hostPathOf(candidate, mounts) === `${host.deploy_dir}/${path}`);
   if (container_path === undefined || !text.startsWith(`# ${GENERATED_NOTICE}`)) return [];
-  const values = parseHandWrittenConf(kind, text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+
+  const values = parseHandWrittenConf(kind, text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...handMade.env });
   const lacksVariable = [...values.values()].some(value =>
     [...value.matchAll(VARIABLE)].some(([, name = '']) => !values.has(name)),
   );
   const lacksData = !isComputeService(service) && containerDataFoldersOnHost(kind, values, mounts).includes(null);
   if (!lacksVariable && !lacksData) return [];
+
   const substitute = standaloneConf(service, mounts, text, texts.get(`${service.name}.env`));
   return [{ path, container_path, ...(substitute !== null && { substitute }) }];
 }
@@ -100,14 +110,17 @@ function standaloneConf(
   envFile: string | undefined,
 ): string | null {
   if (envFile === undefined) return null;
+
   const env = parseCompiledConf(envFile, {});
   const text = conf
     .replace(/^(#.*\n)+/, '# For an adopted container, until a deploy replaces it.\n')
     .replace(VARIABLE, (whole, name: string) => env.get(name) ?? whole);
+
   const places = new Map(
     dataFoldersOf(service).map(({ container, host }) => [container.split('/').at(-1), containerPathOf(host, mounts)]),
   );
   const moved = text.replace(DATA_FOLDER, (whole, name: string) => places.get(name) ?? whole);
+
   const values = parseHandWrittenConf(service.kind, moved, { STARROCKS_HOME: `/opt/starrocks/${service.kind}` });
   const isWhole = [...values.values()].every(value =>
     [...value.matchAll(VARIABLE)].every(([, name = '']) => values.has(name) || name in (service.secrets ?? {})),
@@ -117,26 +130,33 @@ function standaloneConf(
 }
 
 function containerPathOf(folder: string, mounts: ByPath): string | undefined {
-  const [found] = Object.entries(mounts)
+  const [innermost] = Object.entries(mounts)
     .filter(([, source]) => folder === source || folder.startsWith(`${source}/`))
     .sort(([, a], [, b]) => b.length - a.length);
-  return found === undefined ? undefined : `${found[0]}${folder.slice(found[1].length)}`;
+  if (innermost === undefined) return undefined;
+
+  const [target, source] = innermost;
+  return `${target}${folder.slice(source.length)}`;
 }
 
 /** Our entrypoints exit unless the container mounts its env file where ours do. */
 function overwrittenEntrypoints(
   { deploy_dir }: CompiledHost,
   { container, commandLine }: InspectedContainer,
-  all: readonly InspectedContainer[],
+  containers: readonly InspectedContainer[],
   { entrypoints }: FilesInPlace,
-): Found[] {
+): MountedFile[] {
   const mounts = container.mount_sources_by_target;
   if (Object.keys(mounts).some(target => /^\/opt\/starrocks\/run(\/[\w-]+\.env)?$/.test(target))) return [];
+
   return entrypoints.flatMap(path => {
     const container_path = containerPathOf(`${deploy_dir}/${path}`, mounts);
     const name = container_path?.split('/').at(-1) ?? '';
     if (container_path === undefined || !commandLine.includes(name)) return [];
-    const isShared = all.some(one => one.container.is_adopted !== true && one.commandLine.includes(`/${path}`));
+
+    const isShared = containers.some(
+      inspected => inspected.container.is_adopted !== true && inspected.commandLine.includes(`/${path}`),
+    );
     return [{ path, container_path, ...(isShared && { is_shared: true as const }) }];
   });
 }

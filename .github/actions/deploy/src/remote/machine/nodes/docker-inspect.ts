@@ -11,18 +11,20 @@ import type { whyDockerIsUnfit } from '../machines/unfit-docker.ts';
 import { parseJsonOrNull } from '../session/command-output.ts';
 
 export function parseDockerStatus(
-  there: string | null,
+  versions: string | null,
   error: string | null,
   before: ObservedMachine['docker'],
   unfit: ReturnType<typeof whyDockerIsUnfit>,
 ): ObservedMachine['docker'] {
-  if (there === null) return unusableDocker(error ?? '');
+  if (versions === null) return unusableDocker(error ?? '');
   if (before.known) return before;
   if (unfit !== null) return { known: false, ...unfit };
-  const [engine = '', compose = ''] = there.split('\n');
+
+  const [engine = '', compose = ''] = versions.split('\n');
   // Compose has `up --pull` since 2.6.
-  if (/^v?2\.[0-5]\./.test(compose))
+  if (/^v?2\.[0-5]\./.test(compose)) {
     return unknownWithCause('no-compose', `the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
+  }
   return knownValue({ engine_version: engine, compose_version: compose });
 }
 
@@ -37,15 +39,17 @@ const NAMED_FAULTS: readonly (readonly [DockerFault, string])[] = [
 export const DOCKER_DAEMON_DOWN =
   /cannot connect to the docker daemon|is the docker daemon running|failed to connect to the docker API/i;
 
-/** @param said the name of a fault, or docker's own error. The common ones are full of sockets and URLs. */
-function unusableDocker(said: string): ObservedMachine['docker'] {
-  const named = NAMED_FAULTS.find(([name]) => name === said.trim());
+/** @param error the name of a fault, or docker's own error. The common ones are full of sockets and URLs. */
+function unusableDocker(error: string): ObservedMachine['docker'] {
+  const named = NAMED_FAULTS.find(([name]) => name === error.trim());
   if (named !== undefined) return unknownWithCause(...named);
-  if (said === 'no-answer') return unknownWithReason('its daemon does not answer');
-  if (/permission denied/i.test(said))
+
+  if (error === 'no-answer') return unknownWithReason('its daemon does not answer');
+  if (/permission denied/i.test(error)) {
     return unknownWithCause('forbidden', 'the SSH user may not use it (permission denied on its socket)');
-  if (DOCKER_DAEMON_DOWN.test(said)) return unknownWithReason('its daemon is not running');
-  return unknownWithReason(said.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer');
+  }
+  if (DOCKER_DAEMON_DOWN.test(error)) return unknownWithReason('its daemon is not running');
+  return unknownWithReason(error.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer');
 }
 
 /** The fields of `docker inspect` that this file reads. */
@@ -130,7 +134,7 @@ export const parseRuntimeConfigChangeRecords = (text: string): RuntimeConfigChan
  * @param text the machine's file state/changing, with lines `<service> <started at> <name>,<name>`
  * @param process the node, as `<service> <started at>`
  */
-const changingIn = (text: string, process: string): readonly string[] =>
+const settingsBeingChanged = (text: string, process: string): readonly string[] =>
   text
     .split('\n')
     .find(line => line.startsWith(`${process} `))
@@ -146,14 +150,15 @@ export const parseObservedConfFile = (text: string): [string, string | null] => 
 /**
  * Returns a manually started container with its fe.conf or be.conf added, and the data folders that this file names.
  */
-export function addConfFileToContainer(hand: HandMadeContainer, conf: string | null): HandMadeContainer {
-  if (conf === null) return hand;
-  const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
-  const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+export function addConfFileToContainer(handMade: HandMadeContainer, conf: string | null): HandMadeContainer {
+  if (conf === null) return handMade;
+
+  const kind = handMade.service === 'starrocks-fe' ? 'fe' : 'be';
+  const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...handMade.env });
   return {
-    ...hand,
+    ...handMade,
     conf_text: conf,
-    data_folders: containerDataFoldersOnHost(kind, values, hand.mount_sources_by_target),
+    data_folders: containerDataFoldersOnHost(kind, values, handMade.mount_sources_by_target),
   };
 }
 
@@ -170,56 +175,72 @@ export interface InspectedContainer {
   readonly handMadeContainer: HandMadeContainer | null;
 }
 
+/** The machine's records of settings that were changed without a restart. */
+interface LiveChangeRecords {
+  readonly settledChanges?: readonly RuntimeConfigChangeRecord[];
+  readonly declinedChanges?: readonly RuntimeConfigChangeRecord[];
+  readonly changingFileText?: string;
+}
+
+/**
+ * Parses the output of `docker inspect`; [] if there is none, or if it is no JSON.
+ * @param adopted by container id
+ * @param envByImage the `NAME=value` entries that each image sets, by image id
+ */
 export function parseInspectedContainers(
   text: string | null,
   adopted: ReadonlyMap<string, AdoptionRecord>,
-  ofImages: ReadonlyMap<string, ReadonlySet<string>>,
-  {
-    settledChanges = [],
-    declinedChanges = [],
-    changingFileText = '',
-  }: {
-    readonly settledChanges?: readonly RuntimeConfigChangeRecord[];
-    readonly declinedChanges?: readonly RuntimeConfigChangeRecord[];
-    readonly changingFileText?: string;
-  } = {},
+  envByImage: ReadonlyMap<string, ReadonlySet<string>>,
+  liveChanges: LiveChangeRecords = {},
 ): InspectedContainer[] {
-  return (parseJsonOrNull<DockerInspectOutput[]>(text) ?? []).map(one => {
-    const labels = one.Config.Labels ?? {};
-    const taken = labels['starrocks-ha.cluster'] === undefined ? adopted.get(one.Id) : undefined;
-    const service = labels['starrocks-ha.service'] ?? taken?.service ?? '';
-    const label = labels['starrocks-ha.digest'] ?? taken?.digest ?? '';
-    const digestOf = (lines: readonly RuntimeConfigChangeRecord[]) =>
-      lines.find(line => line.service === service && line.labelDigest === label)?.liveDigest;
-    const declines = digestOf(declinedChanges);
-    const changes = changingIn(changingFileText, `${service} ${one.State.StartedAt}`);
-    const memory = one.HostConfig?.Memory ?? 0;
-    const mounts = Object.fromEntries(one.Mounts.map(mount => [mount.Destination, mount.Source]));
+  return (parseJsonOrNull<DockerInspectOutput[]>(text) ?? []).map(output => {
+    const clusterLabel = output.Config.Labels?.['starrocks-ha.cluster'];
+    const adoption = clusterLabel === undefined ? adopted.get(output.Id) : undefined;
+    const container = containerOf(output, adoption, liveChanges);
+
     return {
-      id: one.Id,
-      pid: one.State.Pid,
-      clusterName: labels['starrocks-ha.cluster'] ?? taken?.clusterName ?? '',
-      container: {
-        service,
-        digest: digestOf(settledChanges) ?? label,
-        ...(declines !== undefined && { digest_needing_restart: declines }),
-        ...(changes.length > 0 && { settings_being_changed: changes }),
-        image: one.Config.Image,
-        image_id: one.Image,
-        state: one.State.Status,
-        health: one.State.Health?.Status ?? 'none',
-        started_at: one.State.StartedAt,
-        restarts: one.RestartCount,
-        ...(memory > 0 && { memory_limit_bytes: memory }),
-        ...exitOf(one.State),
-        mount_sources_by_target: mounts,
-        ...(taken !== undefined && { is_adopted: true as const }),
-      },
-      createdAt: one.Created ?? '',
-      commandLine: [...(one.Config.Entrypoint ?? []), ...(one.Config.Cmd ?? [])].join(' '),
-      handMadeContainer: handMade(one, mounts, ofImages.get(one.Image)),
+      id: output.Id,
+      pid: output.State.Pid,
+      clusterName: clusterLabel ?? adoption?.clusterName ?? '',
+      container,
+      createdAt: output.Created ?? '',
+      commandLine: [...(output.Config.Entrypoint ?? []), ...(output.Config.Cmd ?? [])].join(' '),
+      handMadeContainer: handMadeContainerOf(output, container.mount_sources_by_target, envByImage.get(output.Image)),
     };
   });
+}
+
+function containerOf(
+  output: DockerInspectOutput,
+  adoption: AdoptionRecord | undefined,
+  { settledChanges = [], declinedChanges = [], changingFileText = '' }: LiveChangeRecords,
+): Container {
+  const labels = output.Config.Labels ?? {};
+  const service = labels['starrocks-ha.service'] ?? adoption?.service ?? '';
+  const labelDigest = labels['starrocks-ha.digest'] ?? adoption?.digest ?? '';
+  const memoryLimit = output.HostConfig?.Memory ?? 0;
+
+  const digestIn = (records: readonly RuntimeConfigChangeRecord[]) =>
+    records.find(record => record.service === service && record.labelDigest === labelDigest)?.liveDigest;
+  const declinedDigest = digestIn(declinedChanges);
+  const changingSettings = settingsBeingChanged(changingFileText, `${service} ${output.State.StartedAt}`);
+
+  return {
+    service,
+    digest: digestIn(settledChanges) ?? labelDigest,
+    ...(declinedDigest !== undefined && { digest_needing_restart: declinedDigest }),
+    ...(changingSettings.length > 0 && { settings_being_changed: changingSettings }),
+    image: output.Config.Image,
+    image_id: output.Image,
+    state: output.State.Status,
+    health: output.State.Health?.Status ?? 'none',
+    started_at: output.State.StartedAt,
+    restarts: output.RestartCount,
+    ...(memoryLimit > 0 && { memory_limit_bytes: memoryLimit }),
+    ...exitOf(output.State),
+    mount_sources_by_target: Object.fromEntries(output.Mounts.map(mount => [mount.Destination, mount.Source])),
+    ...(adoption !== undefined && { is_adopted: true }),
+  };
 }
 
 const exitOf = ({
@@ -231,32 +252,34 @@ const exitOf = ({
   ...(error !== '' && { has_failed_to_start: true }),
 });
 
-function handMade(
-  one: DockerInspectOutput,
+function handMadeContainerOf(
+  output: DockerInspectOutput,
   mounts: Readonly<Record<string, string>>,
-  ofImage: ReadonlySet<string> = new Set(),
+  imageEnv: ReadonlySet<string> = new Set(),
 ): HandMadeContainer | null {
-  const service = one.Name?.replace(/^\//, '') ?? '';
+  const service = output.Name?.replace(/^\//, '') ?? '';
   if (!/^starrocks-(fe|cn|be(-\d+)?)$/.test(service)) return null;
-  const env = (one.Config.Env ?? []).map(entry => {
+
+  const env = (output.Config.Env ?? []).map(entry => {
     const [name = '', ...value] = entry.split('=');
     return [name, value.join('=')] as const;
   });
-  const composeFile = one.Config.Labels?.['com.docker.compose.project.config_files']?.split(',')[0];
+  const composeFile = output.Config.Labels?.['com.docker.compose.project.config_files']?.split(',')[0];
+
   return {
     service,
-    id: one.Id,
-    image: one.Config.Image,
-    state: one.State.Status,
-    started_at: one.State.StartedAt,
+    id: output.Id,
+    image: output.Config.Image,
+    state: output.State.Status,
+    started_at: output.State.StartedAt,
     mount_sources_by_target: mounts,
-    network: one.HostConfig?.NetworkMode ?? '?',
-    restart_policy: one.HostConfig?.RestartPolicy?.Name || 'no',
+    network: output.HostConfig?.NetworkMode ?? '?',
+    restart_policy: output.HostConfig?.RestartPolicy?.Name || 'no',
     env: Object.fromEntries(env),
-    image_env_names: env.flatMap(([name, value]) => (ofImage.has(`${name}=${value}`) ? [name] : [])),
-    ...limitsOf(one.HostConfig),
-    ...(one.Config.User && { user: one.Config.User }),
-    ...(one.HostConfig?.ExtraHosts?.length && { extra_hosts: one.HostConfig.ExtraHosts }),
+    image_env_names: env.flatMap(([name, value]) => (imageEnv.has(`${name}=${value}`) ? [name] : [])),
+    ...limitsOf(output.HostConfig),
+    ...(output.Config.User && { user: output.Config.User }),
+    ...(output.HostConfig?.ExtraHosts?.length && { extra_hosts: output.HostConfig.ExtraHosts }),
     ...(composeFile !== undefined && { compose_file: composeFile }),
     conf_text: null,
     conf_differences: [],
@@ -272,6 +295,7 @@ function limitsOf(
   const limits = (Ulimits ?? []).flatMap(({ Name, Hard }) =>
     ['core', 'memlock', 'stack'].includes(Name) ? [[Name, Hard] as const] : [],
   );
+
   return {
     ...(cpus > 0 && { cpu_limit: cpus }),
     ...(CpusetCpus !== '' && { cpuset: CpusetCpus }),
@@ -280,7 +304,7 @@ function limitsOf(
   };
 }
 
-/** One line of `docker ps --format json`. */
+/** A line of `docker ps --format json`. */
 interface DockerPsRow {
   readonly ID: string;
   readonly Names: string;
@@ -290,20 +314,22 @@ interface DockerPsRow {
 }
 
 /** Whether a line of `docker ps` has all expected fields. A program that stands in for `docker` may print anything. */
-const isListed = (one: Partial<DockerPsRow> | null): one is DockerPsRow =>
-  one !== null && [one.ID, one.Names, one.Image, one.Command, one.Labels].every(value => typeof value === 'string');
+const isListed = (row: Partial<DockerPsRow> | null): row is DockerPsRow =>
+  row !== null && [row.ID, row.Names, row.Image, row.Command, row.Labels].every(value => typeof value === 'string');
 
-export function unmanagedStarRocksContainers(text: string, cluster: string, own: ReadonlySet<string>): string[] {
+export function unmanagedStarRocksContainers(text: string, cluster: string, ownIds: ReadonlySet<string>): string[] {
   return text.split('\n').flatMap(line => {
-    const one = parseJsonOrNull<Partial<DockerPsRow>>(line);
-    if (!isListed(one) || own.has(one.ID)) return [];
-    if (one.Labels.split(',').includes(`starrocks-ha.cluster=${cluster}`)) return [];
-    const starrocks =
-      /(^|\/)(starrocks|fe-ubuntu|be-ubuntu|cn-ubuntu|allin1-ubuntu)\b/.test(one.Image) ||
-      /start_[fbc]en?\.sh|[fbc]en?_entrypoint\.sh/.test(one.Command);
-    const [, other] = /(?:^|,)starrocks-ha\.cluster=([^,]*)/.exec(one.Labels) ?? [];
-    if (other !== undefined) return [`${foreignContainerPrefix(one.Names)}of the cluster ${other} of this program`];
-    return starrocks ? [`${foreignContainerPrefix(one.Names)}(${one.Image})`] : [];
+    const row = parseJsonOrNull<Partial<DockerPsRow>>(line);
+    if (!isListed(row) || ownIds.has(row.ID)) return [];
+    if (row.Labels.split(',').includes(`starrocks-ha.cluster=${cluster}`)) return [];
+
+    const isStarRocks =
+      /(^|\/)(starrocks|fe-ubuntu|be-ubuntu|cn-ubuntu|allin1-ubuntu)\b/.test(row.Image) ||
+      /start_[fbc]en?\.sh|[fbc]en?_entrypoint\.sh/.test(row.Command);
+    const [, otherCluster] = /(?:^|,)starrocks-ha\.cluster=([^,]*)/.exec(row.Labels) ?? [];
+    if (otherCluster !== undefined)
+      return [`${foreignContainerPrefix(row.Names)}of the cluster ${otherCluster} of this program`];
+    return isStarRocks ? [`${foreignContainerPrefix(row.Names)}(${row.Image})`] : [];
   });
 }
 
@@ -314,7 +340,7 @@ export function unmanagedStarRocksContainers(text: string, cluster: string, own:
  */
 export function hostPathOf(path: string, mounts: Readonly<Record<string, string>>): string | null {
   const [target] = Object.keys(mounts)
-    .filter(one => path === one || path.startsWith(`${one}/`))
+    .filter(mountTarget => path === mountTarget || path.startsWith(`${mountTarget}/`))
     .sort((a, b) => b.length - a.length);
   return target === undefined ? null : `${mounts[target]}${path.slice(target.length)}`;
 }
@@ -331,15 +357,11 @@ export function containerDataFoldersOnHost(
 ): (string | null)[] {
   const home = `/opt/starrocks/${kind}`;
   if (kind === 'fe') return [hostPathOf(conf.get('meta_dir') || `${home}/meta`, mounts)];
+
   // The value looks like `/d1,medium:HDD;/d2,medium:SSD`.
-  const paths = (conf.get('storage_root_path') || `${home}/storage`).split(';').filter(part => part.trim() !== '');
-  return paths.map(part =>
-    hostPathOf(
-      part
-        .split(',')[0]
-        ?.trim()
-        .replace(/(?<=.)\/+$/, '') ?? '',
-      mounts,
-    ),
-  );
+  const entries = (conf.get('storage_root_path') || `${home}/storage`).split(';').filter(entry => entry.trim() !== '');
+  return entries.map(entry => {
+    const [path = ''] = entry.split(',');
+    return hostPathOf(path.trim().replace(/(?<=.)\/+$/, ''), mounts);
+  });
 }

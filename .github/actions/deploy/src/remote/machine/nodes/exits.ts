@@ -33,18 +33,22 @@ export function parseRecentExits(
   { uptime, kills, nowMs }: ExitFacts,
 ): Pick<ObservedMachine, 'recent_exits'> {
   if (uptime === '') return {};
+
   const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
   const bootMs = bootTimeMs(uptime, nowMs);
+
   const exits = containers.flatMap(({ container: { service, restarts, started_at }, createdAt }) => {
     const startMs = Date.parse(started_at);
     const isOfBoot = Date.parse(createdAt) < bootMs && startMs < bootMs + BOOT_MS;
     if (restarts === 0 || isOfBoot || nowMs - startMs >= RECENT_EXIT_MS) return [];
-    const process = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
+
+    const processName = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
     const kill = [...kills.matchAll(/^\[ *([\d.]+)\] (.*?\((\S+)\))/gm)].findLast(
       ([, seconds, , name]) =>
-        name === process && Math.abs(kernelStartMs + Number(seconds) * 1000 - startMs) < KILL_TOLERANCE_MS,
+        name === processName && Math.abs(kernelStartMs + Number(seconds) * 1000 - startMs) < KILL_TOLERANCE_MS,
     );
     return [[service, { kernel_line: kill?.[2] ?? null }] as const];
   });
+
   return exits.length === 0 ? {} : { recent_exits: Object.fromEntries(exits) };
 }

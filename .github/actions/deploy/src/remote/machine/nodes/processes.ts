@@ -9,33 +9,29 @@ export function parsePortListeners(
   holders: string,
   pids: ReadonlyMap<string, string>,
 ): PortListener[] {
-  const holderOf = new Map(
+  const holdersByInode = new Map(
     splitIntoLineGroups(holders, 4).map(([inode = '', ancestors = '', cgroup = '', name = '']) => {
-      return [
-        inode,
-        {
-          owner_process: `${name || '?'} (${ancestors.split(' ')[0]})`,
-          service: serviceOfProcess(ancestors, cgroup, pids),
-        },
-      ];
+      const owner_process = `${name || '?'} (${ancestors.split(' ')[0]})`;
+      return [inode, { owner_process, service: serviceOfProcess(ancestors, cgroup, pids) }];
     }),
   );
+  const hostAddress = isHostNameRatherThanIp(host.address) ? host.ssh.host : host.address;
+
   return text.split('\n').flatMap(line => {
-    const [address = '', port, inode = ''] = line.split(' ');
-    if (
-      port === undefined ||
-      !socketConflictsWithHostAddress(address, isHostNameRatherThanIp(host.address) ? host.ssh.host : host.address)
-    )
-      return [];
-    return [{ port: Number(port), ...(holderOf.get(inode) ?? { owner_process: '?', service: null }) }];
+    const [socketAddress = '', port, inode = ''] = line.split(' ');
+    if (port === undefined || !socketConflictsWithHostAddress(socketAddress, hostAddress)) return [];
+
+    return [{ port: Number(port), ...(holdersByInode.get(inode) ?? { owner_process: '?', service: null }) }];
   });
 }
 
 export const unmanagedStarRocksProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
   splitIntoLineGroups(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
     // Skip processes of our services, and all processes in containers: the list of containers reports those.
-    if (serviceOfProcess(ancestors, cgroup, pids) !== null || containerIdsInCgroups(cgroup).length > 0 || name === '')
-      return [];
+    const isOurs = serviceOfProcess(ancestors, cgroup, pids) !== null;
+    const isInContainer = containerIdsInCgroups(cgroup).length > 0;
+    if (isOurs || isInContainer || name === '') return [];
+
     return [`the process ${name} (${ancestors.split(' ')[0]})`];
   });
 
@@ -45,10 +41,12 @@ function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<s
     const service = pids.get(pid);
     if (service !== undefined) return service;
   }
+
   for (const id of containerIdsInCgroups(cgroup)) {
     const service = pids.get(id);
     if (service !== undefined) return service;
   }
+
   return null;
 }
 
@@ -59,8 +57,9 @@ function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<s
  */
 export function socketConflictsWithHostAddress(hexadecimal: string, address: string): boolean {
   if (!address.startsWith('127.') || /^0+$/.test(hexadecimal)) return true;
-  const own = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
-  return hexadecimal.endsWith(own.reverse().join(''));
+
+  const hexBytes = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
+  return hexadecimal.endsWith(hexBytes.reverse().join(''));
 }
 
 /**

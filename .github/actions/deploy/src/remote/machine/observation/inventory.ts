@@ -31,13 +31,14 @@ export async function inventoryMachines(
   addresses: readonly string[],
   ssh: InventorySshOptions,
 ): Promise<InventoryByAddress> {
-  const gate = new Semaphore(LIMITS.atOnce);
-  const ask = async (address: string, at: number): Promise<[string, KnownOrUnknown<MachineInventory>]> => [
+  const slots = new Semaphore(LIMITS.atOnce);
+  const ask = async (address: string, index: number): Promise<[string, KnownOrUnknown<MachineInventory>]> => [
     address,
-    at < LIMITS.machines
-      ? await gate.run(() => inventoryOf(address, ssh))
+    index < LIMITS.machines
+      ? await slots.run(() => inventoryOf(address, ssh))
       : unknownWithReason(`only ${LIMITS.machines} machines were asked`),
   ];
+
   return Object.fromEntries(await Promise.all(addresses.map(ask)));
 }
 
@@ -46,6 +47,7 @@ async function inventoryOf(
   { user, port, credentials, knownHosts }: InventorySshOptions,
 ): Promise<KnownOrUnknown<MachineInventory>> {
   const access = { address, host: address, port, user, sudo: false, bastion: null, host_key: null };
+
   try {
     const { stdout } = await execOnce(access, inventoryCommand(address), {
       credentials,
@@ -58,8 +60,8 @@ async function inventoryOf(
     });
     if (stdout.endsWith('\ndocker-timed-out\n')) return unknownWithReason('its Docker did not answer in time');
 
-    const seen = parseInventory(address, stdout);
-    return seen === null ? unknownWithReason('its answer was cut off') : knownValue(seen);
+    const inventory = parseInventory(address, stdout);
+    return inventory === null ? unknownWithReason('its answer was cut off') : knownValue(inventory);
   } catch (error) {
     if (error instanceof DeployError) return unknownWithReason(sshFailureReason(error, user));
     throw error;
@@ -72,7 +74,7 @@ async function inventoryOf(
  */
 function sshFailureReason(error: DeployError, user: string): string {
   const { problem } = error;
-  const said = problem.message.replace(/\.$/, '');
+  const message = problem.message.replace(/\.$/, '');
   switch (problem.code) {
     case 'E_HOST_KEY_UNKNOWN':
       return `host key not in known_hosts: compare its fingerprint in a first \`ssh ${user}@ADDRESS\``;
@@ -80,9 +82,9 @@ function sshFailureReason(error: DeployError, user: string): string {
       return `SSH does not let ${user} in with this key: --ssh-user and --identity choose others`;
     case 'E_UNREACHABLE':
     case 'E_SSH_TIMEOUT':
-      return error instanceof BastionError || error instanceof StalledLoginError ? said : 'SSH does not answer';
+      return error instanceof BastionError || error instanceof StalledLoginError ? message : 'SSH does not answer';
     default:
-      return said;
+      return message;
   }
 }
 
@@ -96,10 +98,10 @@ const AS_ROOT =
   'if [ "$(id -u)" != 0 ] && sudo -n true 2>/dev/null; then exec sudo -n sh -c "$0"; else exec sh -c "$0"; fi';
 
 /** Returns the read-only command that lists the StarRocks processes on the machine with this address. */
-export const inventoryCommand = (address: string): string =>
-  ['sh', '-c', shellQuote(AS_ROOT), shellQuote(`${probeCommand(machineQuestions(address))}\n${inventoryScript}`)].join(
-    ' ',
-  );
+export function inventoryCommand(address: string): string {
+  const script = `${probeCommand(machineQuestions(address))}\n${inventoryScript}`;
+  return ['sh', '-c', shellQuote(AS_ROOT), shellQuote(script)].join(' ');
+}
 
 /**
  * Reads the answer of `inventoryCommand`.
@@ -107,49 +109,59 @@ export const inventoryCommand = (address: string): string =>
  * @throws DeployError E_PROBE if the machine's facts are incomplete
  */
 export function parseInventory(address: string, stdout: string): MachineInventory | null {
-  const at = stdout.lastIndexOf(`\nbegin ${Buffer.from('starrocks-ha\n').toString('base64')}`);
-  const lines = stdout
-    .slice(Math.max(0, at + 1))
-    .split('\n')
-    .flatMap(line => {
-      const [, name, text = ''] = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line) ?? [];
-      return name === undefined ? [] : [{ name, text: Buffer.from(text, 'base64').toString('utf8') }];
-    });
-  if (at < 0 || lines.at(-1)?.name !== 'end') return null;
-  const one = (name: string): string => lines.find(line => line.name === name)?.text.trim() ?? '';
-  const containers = containersOf(one('inspected'), parseImageEnv(one('images')));
-  const nodes = lines.flatMap(({ name, text }, index) => {
+  const start = stdout.lastIndexOf(`\nbegin ${Buffer.from('starrocks-ha\n').toString('base64')}`);
+  const facts = decodeFacts(stdout.slice(start + 1));
+  if (start < 0 || facts.at(-1)?.name !== 'end') return null;
+
+  const textOf = (name: string): string => facts.find(fact => fact.name === name)?.text.trim() ?? '';
+  const containers = containersOf(textOf('inspected'), parseImageEnv(textOf('images')));
+
+  const nodes = facts.flatMap(({ name, text }, index) => {
     if (name !== 'node') return [];
-    const next = lines.slice(index + 1);
-    const end = next.findIndex(line => line.name === 'node');
-    const own = end < 0 ? next : next.slice(0, end);
     // Processes in containers are listed a second time without their container: skip those entries.
     if (/^container $/m.test(text) && containerIdsInCgroups(text).length > 0) return [];
-    return [nodeOf(text, own, containers)];
+
+    const laterFacts = facts.slice(index + 1);
+    const nextNode = laterFacts.findIndex(fact => fact.name === 'node');
+    return [nodeOf(text, nextNode < 0 ? laterFacts : laterFacts.slice(0, nextNode), containers)];
   });
+
   return {
-    probeFactsByName: parseProbeAnswer(machineQuestions(address), stdout.slice(0, at)).machineFacts,
+    probeFactsByName: parseProbeAnswer(machineQuestions(address), stdout.slice(0, start)).machineFacts,
     nodes,
-    ranAsRoot: one('user') === '0',
+    ranAsRoot: textOf('user') === '0',
   };
 }
 
+interface InventoryFact {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Decodes the lines `<name> <base64>`, and skips all others. */
+const decodeFacts = (output: string): InventoryFact[] =>
+  output.split('\n').flatMap(line => {
+    const [, name, base64 = ''] = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line) ?? [];
+    return name === undefined ? [] : [{ name, text: Buffer.from(base64, 'base64').toString('utf8') }];
+  });
+
 function nodeOf(
   text: string,
-  own: readonly { readonly name: string; readonly text: string }[],
+  factsOfNode: readonly InventoryFact[],
   containers: ReadonlyMap<string, InventoryContainer>,
 ): RunningNode {
   const value = (key: string): string => new RegExp(`^${key}\\s(.*)$`, 'm').exec(text)?.[1]?.trim() ?? '';
   const [free = Number.NaN, total = Number.NaN] = value('meta_space').split(' ').map(Number);
   const kind = value('kind');
-  const environ = own.find(({ name }) => name === 'environ')?.text ?? '';
+  const environ = factsOfNode.find(({ name }) => name === 'environ')?.text ?? '';
+
   return {
     kind: kind === 'fe' || kind === 'cn' ? kind : 'be',
     starRocksHome: value('home'),
     container: containers.get(value('container')) ?? null,
     systemdUnit: value('unit'),
-    confText: own.find(({ name }) => name === 'conf')?.text ?? null,
-    env: pairs(environ.split('\n')),
+    confText: factsOfNode.find(({ name }) => name === 'conf')?.text ?? null,
+    env: parseEnvLines(environ.split('\n')),
     limits: { nofile: value('nofile'), nproc: value('nproc') },
     user: value('user'),
     cpuset: value('cpus') === value('all_cpus') ? '' : value('cpus'),
@@ -159,7 +171,7 @@ function nodeOf(
   };
 }
 
-const pairs = (lines: readonly string[]): Record<string, string> =>
+const parseEnvLines = (lines: readonly string[]): Record<string, string> =>
   Object.fromEntries(
     lines.flatMap(line => {
       const [, name, value = ''] = /^([A-Za-z_]\w*)=(.*)$/.exec(line) ?? [];
@@ -180,24 +192,25 @@ interface DockerInspectOutput {
 
 function containersOf(
   text: string,
-  ofImages: ReadonlyMap<string, ReadonlySet<string>>,
+  envByImage: ReadonlyMap<string, ReadonlySet<string>>,
 ): Map<string, InventoryContainer> {
-  return new Map(
-    (parseJsonOrNull<readonly DockerInspectOutput[]>(text) ?? []).map(
-      ({ Id, Image, Name = '', Config, HostConfig, Mounts = [] }) => [
-        Id,
-        {
-          name: Name.replace(/^\//, ''),
-          image: Config.Image,
-          network: HostConfig?.NetworkMode ?? '?',
-          mount_sources_by_target: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
-          env: pairs((Config.Env ?? []).filter(entry => !ofImages.get(Image)?.has(entry))),
-          extra_hosts: (HostConfig?.ExtraHosts ?? []).flatMap(entry => {
-            const [, host, address] = /^([^:=]+)[:=]\[?(.+?)\]?$/.exec(entry) ?? [];
-            return host === undefined || address === undefined ? [] : [[host, address] as const];
-          }),
-        },
-      ],
-    ),
-  );
+  const inspected = parseJsonOrNull<readonly DockerInspectOutput[]>(text) ?? [];
+  return new Map(inspected.map(output => [output.Id, containerOf(output, envByImage.get(output.Image))]));
+}
+
+function containerOf(
+  { Name = '', Config, HostConfig, Mounts = [] }: DockerInspectOutput,
+  imageEnv: ReadonlySet<string> | undefined,
+): InventoryContainer {
+  return {
+    name: Name.replace(/^\//, ''),
+    image: Config.Image,
+    network: HostConfig?.NetworkMode ?? '?',
+    mount_sources_by_target: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
+    env: parseEnvLines((Config.Env ?? []).filter(entry => !imageEnv?.has(entry))),
+    extra_hosts: (HostConfig?.ExtraHosts ?? []).flatMap(entry => {
+      const [, host, address] = /^([^:=]+)[:=]\[?(.+?)\]?$/.exec(entry) ?? [];
+      return host === undefined || address === undefined ? [] : [[host, address] as const];
+    }),
+  };
 }

@@ -5,7 +5,7 @@ import type { ObservedMachine } from '../../../planner/world/machines/observed-m
 export function logFolderOf({ name, folders }: ClusterNode['service'], { containers }: ObservedMachine): string | null {
   const declared = folders.find(({ use }) => use === 'log');
   if (declared === undefined) return null;
-  return (
-    containers.find(({ service }) => service === name)?.mount_sources_by_target[declared.container] ?? declared.host
-  );
+
+  const container = containers.find(({ service }) => service === name);
+  return container?.mount_sources_by_target[declared.container] ?? declared.host;
 }

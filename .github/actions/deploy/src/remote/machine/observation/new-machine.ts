@@ -24,6 +24,7 @@ export const inspectNewMachineCommand = `sh -c ${shellQuote(SCRIPT)}`;
 export function parseNewMachineFacts(text: string): NewMachineFacts | null {
   const uid = /^uid (\d+)$/m.exec(text)?.[1];
   if (uid === undefined) return null;
+
   return {
     isRoot: uid === '0',
     hasPasswordlessSudo: /^sudo$/m.test(text),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { BeService, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../../base/error.ts';
@@ -29,6 +29,7 @@ import { whyDockerIsUnfit } from '../machines/unfit-docker.ts';
 import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from '../nodes/adopted-files.ts';
 import {
   addConfFileToContainer,
+  type InspectedContainer,
   parseAdoptedContainers,
   parseDockerStatus,
   parseInspectedContainers,
@@ -61,8 +62,14 @@ export const dockerLimitSeconds = ({ query }: Timeouts): number => Math.max(8, M
 
 /** Arguments of observe.sh for one host. */
 export function observeScriptArguments(host: CompiledHost, before: CachedMachineFacts, timeouts?: Timeouts): string[] {
-  const containers = allServicesOf(host);
-  const one = (folders: string[]): string => folders[0] ?? '';
+  const services = allServicesOf(host);
+  const ports = services.flatMap(service => Object.values(openedPorts(service)));
+  const images = new Set(services.map(({ image }) => image));
+  const unknownImages = [...images].filter(image => !before.image_ids_by_reference[image]);
+  const comparedFiles = host.files.filter(
+    ({ path, service }) => (service !== null && isKeyValueFile(path)) || CONTAINER_DEFINITION_FILES.includes(path),
+  );
+
   return [
     host.deploy_dir,
     ...(timeouts === undefined ? [] : ['docker', String(dockerLimitSeconds(timeouts))]),
@@ -72,32 +79,23 @@ export function observeScriptArguments(host: CompiledHost, before: CachedMachine
     frontendFoldersOf(host).meta,
     serviceStateFolder(host, 'starrocks-fe'),
     frontendFoldersOf(host).stateCopy,
-    ...host.be.flatMap(({ name, folders }) => {
-      const storage = foldersFor(folders, 'storage');
-      return [
-        'be',
-        name,
-        serviceStateFolder(host, name),
-        one(foldersFor(folders, 'state-copy')),
-        String(storage.length),
-        ...storage,
-      ];
-    }),
-    ...host.files.flatMap(({ path, service, sha256 }) =>
-      (service !== null && isKeyValueFile(path)) || CONTAINER_DEFINITION_FILES.includes(path)
-        ? ['conf', path, sha256]
-        : [],
-    ),
+    ...host.be.flatMap(backend => backendArguments(host, backend)),
+    ...comparedFiles.flatMap(({ path, sha256 }) => ['conf', path, sha256]),
     ...nodeServicesOf(host).flatMap(({ name, machine_files = [] }) =>
       machine_files.flatMap(file => ['mounted', name, file.host]),
     ),
-    ...containers.flatMap(service => Object.values(openedPorts(service)).flatMap(port => ['port', String(port)])),
-    ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>
-      before.image_ids_by_reference[image] ? [] : ['image', image],
-    ),
+    ...ports.flatMap(port => ['port', String(port)]),
+    ...unknownImages.flatMap(image => ['image', image]),
     'disk',
     ...new Set(examinedFoldersOf(host)),
   ];
+}
+
+function backendArguments(host: CompiledHost, { name, folders }: BeService): string[] {
+  const storage = foldersFor(folders, 'storage');
+  const [stateCopy = ''] = foldersFor(folders, 'state-copy');
+
+  return ['be', name, serviceStateFolder(host, name), stateCopy, String(storage.length), ...storage];
 }
 
 /** Returns the read-only shell command that prints a machine's state: its containers, files, data folders and ports. */
@@ -113,7 +111,7 @@ export const readMachineStateCommand = (host: CompiledHost, timeouts?: Timeouts)
 
 /**
  * Parses the output of observe.sh. Call it as soon as the output has arrived.
- * @param asked when the command was sent, in milliseconds since the epoch by the runner's clock
+ * @param askedAtMs when the command was sent, in milliseconds since the epoch by the runner's clock
  * @param before the same value as for `observeScriptArguments`
  * @throws DeployError E_SUDO, E_OBSERVE, E_LOGIN_SHELL, E_TOOLS, E_PERMISSION
  */
@@ -121,124 +119,246 @@ export function parseObservedMachine(
   host: CompiledHost,
   cluster: ClusterJson,
   answer: ObserveOutput,
-  asked: number,
+  askedAtMs: number,
   before: CachedMachineFacts = NO_CACHED_FACTS,
 ): ObservedMachine {
-  const facts = factsOf(answer.stdout);
-  if (facts.at(-1)?.name !== 'end') throw incompleteObservationError(host, answer);
-  const found = (name: string): string | null => facts.find(fact => fact.name === name)?.text ?? null;
-  const text = (name: string): string => found(name) ?? '';
-  const all = (name: string): string[] => facts.filter(fact => fact.name === name).map(fact => fact.text);
-  const lacking = all('lacking');
-  if (lacking.length > 0) throw missingToolsError(host, lacking);
-  const unseen = all('unseen');
-  if (unseen.length > 0) throw unreadableDataError(host, [...new Set(unseen)]);
-  const adopted = parseAdoptedContainers(text('adopted'), cluster.cluster);
-  const inspected = parseInspectedContainers(found('inspected'), adopted, parseImageEnv(text('image-env')), {
-    settledChanges: parseRuntimeConfigChangeRecords(text('live')),
-    declinedChanges: parseRuntimeConfigChangeRecords(text('declined')),
-    changingFileText: text('changing'),
-  });
-  const containers = inspected.filter(({ clusterName: name }) => name === cluster.cluster);
-  const neighbour = inspected.find(({ clusterName: name }) => name !== '' && name !== cluster.cluster)?.clusterName;
-  const unfit = whyDockerIsUnfit(host, {
-    dockerInfoOutput: text('docker-info'),
-    hostname: text('hostname'),
-    daemonEndpoint: text('docker-host'),
-    hasRunStarRocks: inspected.some(({ container }) => !container.started_at.startsWith('0')),
-  });
-  const confs = new Map(all('conf').map(parseObservedConfFile));
-  // Map processes to our services. A hand-made container with the name of one of our services counts as that service,
-  // so its ports are not reported as taken by another program.
-  const pids = new Map(
-    inspected.flatMap(({ pid, id, clusterName: name, container, handMadeContainer }) => {
-      const service =
-        name === cluster.cluster ? container.service : name === '' ? handMadeContainer?.service : undefined;
-      return service === undefined ? [] : [[String(pid), service] as const, [id, service] as const];
-    }),
-  );
-  const hashes = filesOf(text('files'));
-  const placed = {
-    hashes,
-    texts: new Map(all('in-place').map(splitNamedFact)),
-    entrypoints: lines(text('entrypoints')),
-  };
-  // A deploy writes nothing into folders for logs and spilled rows, and nothing is lost if a running node keeps its own.
-  const ofContainersOnly = writtenFoldersOf(host).flatMap(one =>
-    one.use === 'log' || one.use === 'spill' ? one.host : [],
-  );
-  const inUse = containers.flatMap(({ container }) => Object.values(container.mount_sources_by_target));
-  const unmounted = lines(text('unmounted')).filter(path => !(ofContainersOnly.includes(path) && inUse.includes(path)));
-  const unmountedInUse = lines(text('unmounted')).filter(path => !unmounted.includes(path));
-  const [memory, clock = ''] = text('machine').split('\n');
+  const facts = new Facts(answer.stdout);
+  if (!facts.isComplete) throw incompleteObservationError(host, answer);
+  if (facts.has('lacking')) throw missingToolsError(host, facts.all('lacking'));
+  if (facts.has('unseen')) throw unreadableDataError(host, [...new Set(facts.all('unseen'))]);
+
+  const [memoryKib, clock = ''] = facts.text('machine').split('\n');
   if (!/^\d{9,11}$/.test(clock)) throw unreadableClockError(host, clock);
-  const nowMs = Number(clock) * 1000;
-  const own = withOverwrittenFiles(host, containers, placed).map(one =>
-    withChangedFiles(withAgeOfAdopted(one, nowMs), all('written-file')),
-  );
+  const nowSeconds = Number(clock);
+  const nowMs = nowSeconds * 1000;
+
+  const inspected = inspectedContainersOf(facts, cluster.cluster);
+  const ownInspected = inspected.filter(({ clusterName }) => clusterName === cluster.cluster);
+  const containers = withFileStates(facts, host, ownInspected, nowMs);
+  const servicesByProcess = servicesByPidOrId(inspected, cluster.cluster);
+  const context = { host, clusterName: cluster.cluster, inspected, ownInspected, containers, servicesByProcess, nowMs };
+
   return {
-    clock_skew_ms: skew(nowMs, asked, Date.now()),
-    docker: parseDockerStatus(found('docker'), found('docker-error'), before.docker, unfit),
-    last_deploy: markerOf(found('marker')),
-    file_hashes: asCompiled(withHeldFiles(hashes, containers), text('definitions')),
-    ...(found('text') !== null && {
-      differing_file_texts: withHeldFiles(Object.fromEntries(all('text').map(splitNamedFact)), containers),
-    }),
-    ...parseEditedFiles(host, own, {
-      edited: new Map(all('edited').map(splitNamedFact)),
-      uploaded: new Map(all('uploaded').map(splitNamedFact)),
-      written: text('written'),
-    }),
-    ...(found('left') !== null && {
-      hosts_removed_while_unreachable: lines(text('left')).flatMap(addressesInRecordExcerpt),
-    }),
-    staged_digests: text('staged')
-      .split('\n')
-      .filter(name => /^[0-9a-f]{64}$/.test(name)),
-    containers: own,
-    ...(found('containers') === null && {
-      unlisted_containers: found('docker-error') === 'no-answer' ? 'no-answer' : 'error',
-    }),
-    ...parseRecentExits(containers, { uptime: text('uptime'), kills: text('kills'), nowMs }),
-    hand_made_containers: inspected.flatMap(({ clusterName: name, handMadeContainer }) =>
-      name === '' && handMadeContainer !== null
-        ? [addConfFileToContainer(handMadeContainer, confs.get(handMadeContainer.service) ?? null)]
-        : [],
-    ),
-    foreign_starrocks: [
-      ...unmanagedStarRocksContainers(text('containers'), cluster.cluster, new Set(containers.map(({ id }) => id))),
-      ...unmanagedStarRocksProcesses(text('starrocks'), pids),
-    ],
-    ...(neighbour !== undefined && found('marker') === null && !hasNoNodes(host) && { neighbour_cluster: neighbour }),
-    undeclared_empty_folders: lines(text('vacant')),
-    ...parseDataMoveProgress(text('copies'), Number(clock)),
-    ...(found('taken') !== null && { occupied_new_folders: lines(text('taken')) }),
-    ...(found('brought') !== null && { folders_moved_by_hand: lines(text('brought')) }),
-    ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
-    ...(unmountedInUse.length > 0 && { unmounted_scratch_folders: unmountedInUse }),
-    ...(found('missing-file') !== null && { missing_files: [...new Set(all('missing-file'))] }),
-    ...(found('unanswered-file') !== null && { unanswered_files: [...new Set(all('unanswered-file'))] }),
-    ...parseMisplacedFolders(all('be'), text('elsewhere')),
-    fe: parseFeData(text('fe'), Number(clock)),
-    be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host, { containers: own, nowMs }))),
-    listeners: parsePortListeners(host, text('listening'), text('holders'), pids),
-    ...keepalivedOf(text('keepalived')),
-    disks: parseDisks(text('disks'), text('df')).map(disk =>
-      disk.access === 'forbidden' && ofContainersOnly.includes(disk.path) ? { ...disk, access: 'writable' } : disk,
-    ),
-    ...(text('former') !== '' && { disks_of_old_folders: parseFormerDisks(text('former'), text('former-df')) }),
-    memory_bytes: Number(memory) * 1024,
-    image_ids_by_reference: { ...before.image_ids_by_reference, ...imagesOf(text('images')) },
-    ...(found('image-versions') !== null && { versions_by_image_id: versionsOf(text('image-versions')) }),
-    lock: found('lock') === null ? null : lockOf(text('lock')),
-    ...parseOpenRuns(found('open-runs')),
-    ...rebootOf(text('reboot'), Number(clock)),
-    ...(isThisMachine(text('boot')) && { is_runner_machine: true }),
-    ...(/^[1-9]/.test(text('uid')) && { is_without_root: true }),
+    clock_skew_ms: skew(nowMs, askedAtMs, Date.now()),
+    docker: dockerStatusOf(facts, context, before),
+    last_deploy: markerOf(facts.find('marker')),
+    ...deployedFileFields(facts, context),
+    ...containerFields(facts, context),
+    ...folderFields(facts, context),
+    listeners: parsePortListeners(host, facts.text('listening'), facts.text('holders'), servicesByProcess),
+    ...keepalivedOf(facts.text('keepalived')),
+    ...diskFields(facts, host),
+    memory_bytes: Number(memoryKib) * 1024,
+    image_ids_by_reference: { ...before.image_ids_by_reference, ...imagesOf(facts.text('images')) },
+    ...(facts.has('image-versions') && { versions_by_image_id: versionsOf(facts.text('image-versions')) }),
+    lock: facts.has('lock') ? lockOf(facts.text('lock')) : null,
+    ...parseOpenRuns(facts.find('open-runs')),
+    ...rebootOf(facts.text('reboot'), nowSeconds),
+    ...(isThisMachine(facts.text('boot')) && { is_runner_machine: true }),
+    ...(/^[1-9]/.test(facts.text('uid')) && { is_without_root: true }),
   };
 }
 
-const lines = (text: string): string[] => text.split('\n').filter(line => line !== '');
+/** The named texts that observe.sh has printed. A name may occur several times. */
+class Facts {
+  readonly #facts: readonly { readonly name: string; readonly text: string }[];
+
+  constructor(stdout: string | Buffer) {
+    this.#facts = splitFacts(stdout);
+  }
+
+  get isComplete(): boolean {
+    return this.#facts.at(-1)?.name === 'end';
+  }
+
+  has(name: string): boolean {
+    return this.find(name) !== null;
+  }
+
+  /** Returns the first text of this name; null if there is none. */
+  find(name: string): string | null {
+    return this.#facts.find(fact => fact.name === name)?.text ?? null;
+  }
+
+  /** Returns the first text of this name; '' if there is none. */
+  text(name: string): string {
+    return this.find(name) ?? '';
+  }
+
+  /** Returns the lines of the first text of this name, without empty ones. */
+  lines(name: string): string[] {
+    return this.text(name)
+      .split('\n')
+      .filter(line => line !== '');
+  }
+
+  all(name: string): string[] {
+    return this.#facts.filter(fact => fact.name === name).map(fact => fact.text);
+  }
+}
+
+/** The values that several parts of an observation need. */
+interface ObservationContext {
+  readonly host: CompiledHost;
+  readonly clusterName: string;
+  /** All containers that observe.sh has inspected, also hand-made ones and those of other clusters. */
+  readonly inspected: readonly InspectedContainer[];
+  /** The inspected containers of this cluster. */
+  readonly ownInspected: readonly InspectedContainer[];
+  /** The containers of this cluster, as the observation reports them. */
+  readonly containers: readonly Container[];
+  readonly servicesByProcess: ReadonlyMap<string, string>;
+  /** The machine's time. */
+  readonly nowMs: number;
+}
+
+function inspectedContainersOf(facts: Facts, clusterName: string): InspectedContainer[] {
+  const adopted = parseAdoptedContainers(facts.text('adopted'), clusterName);
+
+  return parseInspectedContainers(facts.find('inspected'), adopted, parseImageEnv(facts.text('image-env')), {
+    settledChanges: parseRuntimeConfigChangeRecords(facts.text('live')),
+    declinedChanges: parseRuntimeConfigChangeRecords(facts.text('declined')),
+    changingFileText: facts.text('changing'),
+  });
+}
+
+/** Returns the containers, each with the mounted files that were overwritten or changed under it. */
+function withFileStates(
+  facts: Facts,
+  host: CompiledHost,
+  inspected: readonly InspectedContainer[],
+  nowMs: number,
+): Container[] {
+  const filesInPlace = {
+    hashes: filesOf(facts.text('files')),
+    texts: new Map(facts.all('in-place').map(splitNamedFact)),
+    entrypoints: facts.lines('entrypoints'),
+  };
+
+  return withOverwrittenFiles(host, inspected, filesInPlace).map(container =>
+    withChangedFiles(withAgeOfAdopted(container, nowMs), facts.all('written-file')),
+  );
+}
+
+/**
+ * Returns our services by the process id and by the id of their container. A hand-made container with the name of one of
+ * our services counts as that service, so its ports are not reported as taken by another program.
+ */
+function servicesByPidOrId(inspected: readonly InspectedContainer[], ownCluster: string): Map<string, string> {
+  const services = new Map<string, string>();
+
+  for (const { pid, id, clusterName, container, handMadeContainer } of inspected) {
+    const handMadeService = clusterName === '' ? handMadeContainer?.service : undefined;
+    const service = clusterName === ownCluster ? container.service : handMadeService;
+    if (service !== undefined) services.set(String(pid), service).set(id, service);
+  }
+
+  return services;
+}
+
+function dockerStatusOf(
+  facts: Facts,
+  { host, inspected }: ObservationContext,
+  before: CachedMachineFacts,
+): ObservedMachine['docker'] {
+  const unfit = whyDockerIsUnfit(host, {
+    dockerInfoOutput: facts.text('docker-info'),
+    hostname: facts.text('hostname'),
+    daemonEndpoint: facts.text('docker-host'),
+    hasRunStarRocks: inspected.some(({ container }) => !container.started_at.startsWith('0')),
+  });
+
+  return parseDockerStatus(facts.find('docker'), facts.find('docker-error'), before.docker, unfit);
+}
+
+function deployedFileFields(facts: Facts, { host, ownInspected, containers }: ObservationContext) {
+  const hashes = withHeldFiles(filesOf(facts.text('files')), ownInspected);
+
+  return {
+    file_hashes: asCompiled(hashes, facts.text('definitions')),
+    ...(facts.has('text') && {
+      differing_file_texts: withHeldFiles(Object.fromEntries(facts.all('text').map(splitNamedFact)), ownInspected),
+    }),
+    ...parseEditedFiles(host, containers, {
+      edited: new Map(facts.all('edited').map(splitNamedFact)),
+      uploaded: new Map(facts.all('uploaded').map(splitNamedFact)),
+      written: facts.text('written'),
+    }),
+    ...(facts.has('left') && {
+      hosts_removed_while_unreachable: facts.lines('left').flatMap(addressesInRecordExcerpt),
+    }),
+    staged_digests: facts.lines('staged').filter(name => /^[0-9a-f]{64}$/.test(name)),
+  } satisfies Partial<ObservedMachine>;
+}
+
+function containerFields(facts: Facts, context: ObservationContext) {
+  const { host, clusterName: ownCluster, inspected, ownInspected, containers, servicesByProcess, nowMs } = context;
+  const confsByService = new Map(facts.all('conf').map(parseObservedConfFile));
+  const ownIds = new Set(ownInspected.map(({ id }) => id));
+
+  const otherCluster = inspected.find(({ clusterName }) => clusterName !== '' && clusterName !== ownCluster);
+  const isNewNodeHost = !facts.has('marker') && !hasNoNodes(host);
+
+  return {
+    containers,
+    ...(!facts.has('containers') && {
+      unlisted_containers: facts.find('docker-error') === 'no-answer' ? 'no-answer' : 'error',
+    }),
+    ...parseRecentExits(ownInspected, { uptime: facts.text('uptime'), kills: facts.text('kills'), nowMs }),
+    hand_made_containers: inspected.flatMap(({ clusterName, handMadeContainer }) =>
+      clusterName === '' && handMadeContainer !== null
+        ? [addConfFileToContainer(handMadeContainer, confsByService.get(handMadeContainer.service) ?? null)]
+        : [],
+    ),
+    foreign_starrocks: [
+      ...unmanagedStarRocksContainers(facts.text('containers'), ownCluster, ownIds),
+      ...unmanagedStarRocksProcesses(facts.text('starrocks'), servicesByProcess),
+    ],
+    ...(otherCluster !== undefined && isNewNodeHost && { neighbour_cluster: otherCluster.clusterName }),
+  } satisfies Partial<ObservedMachine>;
+}
+
+/**
+ * Returns the folders for logs and spilled rows. A deploy writes nothing into them, and nothing is lost if a running node
+ * keeps its own.
+ */
+const scratchFoldersOf = (host: CompiledHost): string[] =>
+  writtenFoldersOf(host).flatMap(folder => (folder.use === 'log' || folder.use === 'spill' ? folder.host : []));
+
+function folderFields(facts: Facts, { host, ownInspected, containers, nowMs }: ObservationContext) {
+  const scratchFolders = scratchFoldersOf(host);
+  const foldersInUse = ownInspected.flatMap(({ container }) => Object.values(container.mount_sources_by_target));
+  const isScratchInUse = (path: string): boolean => scratchFolders.includes(path) && foldersInUse.includes(path);
+
+  const unmounted = facts.lines('unmounted').filter(path => !isScratchInUse(path));
+  const unmountedScratch = facts.lines('unmounted').filter(isScratchInUse);
+
+  return {
+    undeclared_empty_folders: facts.lines('vacant'),
+    ...parseDataMoveProgress(facts.text('copies'), nowMs / 1000),
+    ...(facts.has('taken') && { occupied_new_folders: facts.lines('taken') }),
+    ...(facts.has('brought') && { folders_moved_by_hand: facts.lines('brought') }),
+    ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
+    ...(unmountedScratch.length > 0 && { unmounted_scratch_folders: unmountedScratch }),
+    ...(facts.has('missing-file') && { missing_files: [...new Set(facts.all('missing-file'))] }),
+    ...(facts.has('unanswered-file') && { unanswered_files: [...new Set(facts.all('unanswered-file'))] }),
+    ...parseMisplacedFolders(facts.all('be'), facts.text('elsewhere')),
+    fe: parseFeData(facts.text('fe'), nowMs / 1000),
+    be: Object.fromEntries(facts.all('be').map(fact => parseBeData(fact, host, { containers, nowMs }))),
+  } satisfies Partial<ObservedMachine>;
+}
+
+function diskFields(facts: Facts, host: CompiledHost): Pick<ObservedMachine, 'disks' | 'disks_of_old_folders'> {
+  const scratchFolders = scratchFoldersOf(host);
+  const oldFolders = facts.text('former');
+
+  return {
+    disks: parseDisks(facts.text('disks'), facts.text('df')).map(disk =>
+      disk.access === 'forbidden' && scratchFolders.includes(disk.path) ? { ...disk, access: 'writable' } : disk,
+    ),
+    ...(oldFolders !== '' && { disks_of_old_folders: parseFormerDisks(oldFolders, facts.text('former-df')) }),
+  };
+}
 
 /**
  * Parses the state of keepalived on a machine.
@@ -283,27 +403,31 @@ function decodeAnswer(stdout: string): Buffer {
 }
 
 /** Splits the output of observe.sh into named facts. Stops at the first fact that is cut off. */
-function factsOf(stdout: string | Buffer): { name: string; text: string }[] {
+function splitFacts(stdout: string | Buffer): { name: string; text: string }[] {
   const bytes = typeof stdout === 'string' ? decodeAnswer(stdout) : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
+
   const facts: { name: string; text: string }[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const head = bytes.indexOf(NEWLINE, at);
-    const [, name, length] = /^([a-z-]+) (\d+)$/.exec(bytes.toString('latin1', at, head)) ?? [];
-    const end = head + 1 + Number(length);
-    if (head < 0 || name === undefined || bytes[end] !== NEWLINE) break;
-    facts.push({ name, text: bytes.toString('utf8', head + 1, end) });
-    at = end + 1;
+  for (let offset = 0; offset < bytes.length; ) {
+    const headerEnd = bytes.indexOf(NEWLINE, offset);
+    const [, name, length] = /^([a-z-]+) (\d+)$/.exec(bytes.toString('latin1', offset, headerEnd)) ?? [];
+    const end = headerEnd + 1 + Number(length);
+    if (headerEnd < 0 || name === undefined || bytes[end] !== NEWLINE) break;
+
+    facts.push({ name, text: bytes.toString('utf8', headerEnd + 1, end) });
+    offset = end + 1;
   }
+
   return facts;
 }
 
 /** Parses state/deployed.json leniently, because another version of this program or a person may have written it. */
 function markerOf(text: string | null): DeployMarker | null {
-  const found = parseJsonOrNull<Record<string, unknown>>(text);
-  if (found === null || typeof found !== 'object') return null;
-  const value = (key: keyof DeployMarker): string => (typeof found[key] === 'string' ? found[key] : '');
+  const marker = parseJsonOrNull<Record<string, unknown>>(text);
+  if (marker === null || typeof marker !== 'object') return null;
+
+  const value = (key: keyof DeployMarker): string => (typeof marker[key] === 'string' ? marker[key] : '');
   return {
-    ...(found['format'] !== undefined && { format: 2 }),
+    ...(marker['format'] !== undefined && { format: 2 }),
     cluster: value('cluster'),
     repository: value('repository'),
     commit: value('commit'),
@@ -335,9 +459,8 @@ const splitNamedFact = (text: string): [string, string] => {
  */
 function asCompiled(files: Record<string, string>, definitions: string): Record<string, string> {
   const [kept, compiled] = definitions.match(/^[0-9a-f]{64}/gm) ?? [];
-  return compiled === undefined || files['docker-compose.yml'] !== kept
-    ? files
-    : { ...files, 'docker-compose.yml': compiled };
+  const isKeptFile = compiled !== undefined && files['docker-compose.yml'] === kept;
+  return isKeptFile ? { ...files, 'docker-compose.yml': compiled } : files;
 }
 
 /** Reads `"field":["a","b"`, or a sentence of an older record, which begins with one address. */
@@ -371,12 +494,12 @@ interface ObserveOutput {
   readonly exitCode: number | null;
 }
 
-const unreadableClockError = ({ address }: CompiledHost, said: string): DeployError =>
+const unreadableClockError = ({ address }: CompiledHost, output: string): DeployError =>
   new DeployError({
     code: 'E_OBSERVE',
     host: address,
     step: 'observe',
-    message: `\`date +%s\` on ${address} printed ${JSON.stringify(said.slice(0, 100))} instead of the seconds since 1970.`,
+    message: `\`date +%s\` on ${address} printed ${JSON.stringify(output.slice(0, 100))} instead of the seconds since 1970.`,
     hint: 'Install coreutils on that machine, or check which other `date` comes first in its PATH.',
   });
 
@@ -395,8 +518,11 @@ const expiredAccountHint = (user: string): string =>
 
 function sudoHint(stderr: string, user: string): string {
   if (HAS_EXPIRED.test(stderr)) return expiredAccountHint(user);
-  if (/\btty\b/.test(stderr) && !/askpass/.test(stderr))
+
+  if (/\btty\b/.test(stderr) && !/askpass/.test(stderr)) {
     return 'sudo wants a terminal. Add a file to /etc/sudoers.d with `Defaults !requiretty`.';
+  }
+
   const fix = /sudo: (command )?not found/.test(stderr)
     ? 'Install sudo'
     : `Add a file to /etc/sudoers.d with \`${sudoersLine(user)}\``;
@@ -414,30 +540,33 @@ function refusedCommandHint(printed: string, { ssh }: CompiledHost, exitCode: nu
 function incompleteObservationError(host: CompiledHost, { stdout, stderr, exitCode }: ObserveOutput): DeployError {
   // nologin and forced commands refuse on standard output. The script's own answer is no text for people.
   const beforeAnswer = typeof stdout === 'string' ? stdout.replace(/^seen .*/ms, '') : '';
-  const said = lastWordsOf(`${beforeAnswer}\n${stderr.trim().split('\n').at(-1)}`);
+  const lastWords = lastWordsOf(`${beforeAnswer}\n${stderr.trim().split('\n').at(-1)}`);
+
   if (SUDO_REFUSES.test(stderr)) {
     return new DeployError({
       code: 'E_SUDO',
       host: host.address,
       step: 'observe',
-      message: `sudo on ${host.address} does not let ${host.ssh.user} run commands: ${said}.`,
+      message: `sudo on ${host.address} does not let ${host.ssh.user} run commands: ${lastWords}.`,
       hint: sudoHint(stderr, host.ssh.user),
     });
   }
+
   if (CSH.test(stderr)) {
     return new DeployError({
       code: 'E_LOGIN_SHELL',
       host: host.address,
       step: 'observe',
-      message: `The login shell of ${host.ssh.user} on ${host.address} is csh or tcsh, which cannot run the commands of a deploy: ${said}.`,
+      message: `The login shell of ${host.ssh.user} on ${host.address} is csh or tcsh, which cannot run the commands of a deploy: ${lastWords}.`,
       hint: `Change it with \`sudo chsh -s /bin/bash ${shellQuote(host.ssh.user)}\`, or set another \`ssh: { user }\` in cluster.yaml.`,
     });
   }
+
   return new DeployError({
     code: 'E_OBSERVE',
     host: host.address,
     step: 'observe',
-    message: `${host.address} did not answer as expected (exit ${exitCode ?? 'none'}${said === '' ? '' : `: ${said}`}).`,
+    message: `${host.address} did not answer as expected (exit ${exitCode ?? 'none'}${lastWords === '' ? '' : `: ${lastWords}`}).`,
     hint: refusedCommandHint(`${beforeAnswer}\n${stderr}`, host, exitCode),
   });
 }
@@ -481,5 +610,6 @@ function withChangedFiles(container: Container, facts: readonly string[]): Conta
     const isMounted = service === container.service && Object.values(container.mount_sources_by_target).includes(path);
     return isMounted && Number(seconds) * 1000 > Date.parse(container.started_at) ? path : [];
   });
+
   return changed_files.length === 0 ? container : { ...container, changed_files };
 }

@@ -60,7 +60,7 @@ export interface ProbeAnswer {
   readonly machineFacts: Readonly<Record<string, string>>;
 }
 
-const words = (question: ProbeQuestion): string[] => {
+const argumentsOf = (question: ProbeQuestion): string[] => {
   switch (question.kind) {
     case 'container':
       return ['container', question.service];
@@ -91,13 +91,12 @@ const words = (question: ProbeQuestion): string[] => {
  * Returns the names of the facts that probe.sh must collect to check a machine before a task; all facts without a task.
  * Skips checks that need only the machine's usual state, which is always read.
  */
-const factsBefore = (task?: DeployTaskOnMachine): string[] => [
-  ...commandsOf(
-    MACHINE_CONDITIONS.filter(
-      one => task === undefined || (one.factCommands !== null && taskNeedsCondition(task, one)),
-    ),
-  ).keys(),
-];
+function factsBefore(task?: DeployTaskOnMachine): string[] {
+  const conditions = MACHINE_CONDITIONS.filter(
+    condition => task === undefined || (condition.factCommands !== null && taskNeedsCondition(task, condition)),
+  );
+  return [...commandsOf(conditions).keys()];
+}
 
 /** Returns the shell commands that collect the facts for these machine checks, by fact name and without duplicates. */
 const commandsOf = (conditions: typeof MACHINE_CONDITIONS): ReadonlyMap<string, string> =>
@@ -123,7 +122,7 @@ export const PROBE_SCRIPT = [networkScript, factsScript, FACT_OF, probeScript].j
 const QUOTED_SCRIPT = shellQuote(minifyScript(PROBE_SCRIPT));
 
 export const probeCommand = (questions: readonly ProbeQuestion[]): string =>
-  ['sh', '-c', QUOTED_SCRIPT, 'sh', ...questions.flatMap(words).map(shellQuote)].join(' ');
+  ['sh', '-c', QUOTED_SCRIPT, 'sh', ...questions.flatMap(argumentsOf).map(shellQuote)].join(' ');
 
 /**
  * Reads the answer of probe.sh.
@@ -136,38 +135,38 @@ export function parseProbeAnswer(
   stdout: string,
   secrets: readonly string[] = [],
 ): ProbeAnswer {
-  const lines = stdout.split('\n').flatMap(line => {
-    const match = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line);
-    return match === null
-      ? []
-      : [{ name: match[1] ?? '', word: match[2] ?? '', text: Buffer.from(match[2] ?? '', 'base64').toString('utf8') }];
-  });
-  const begin = lines.findIndex(line => line.name === 'begin' && line.text === 'starrocks-ha\n');
-  const answers = lines.slice(begin + 1);
-  if (begin < 0 || answers.at(-1)?.name !== 'end' || answers.length !== questions.length + 1) {
-    throw new DeployError({
-      code: 'E_PROBE',
-      step: 'diagnose',
-      message: 'The answer of the machine is incomplete.',
-      hint: 'Run it again. If it fails again, check whether the login shell of the SSH user exits early.',
-    });
-  }
+  const answers = splitAnswers(stdout, questions.length);
+  const mask = createLogMasker(secrets);
+
   const containers: Record<string, ContainerState> = {};
   const logs: { name: string; text: string }[] = [];
   const connectResults: Record<string, ConnectResult> = {};
   const machineFacts: Record<string, string> = {};
-  const mask = createLogMasker(secrets);
-  for (const [at, question] of questions.entries()) {
-    const text = answers[at]?.text ?? '';
-    if (question.kind === 'container') Object.assign(containers, containerState(question.service, text, mask));
-    else if (question.kind === 'log' || question.kind === 'period')
-      logs.push({ name: `${question.service}/container.log`, text: mask(wholeLines(text)) });
-    else if (question.kind === 'file') logs.push({ name: question.logName, text: mask(wholeLines(text)) });
-    else if (question.kind === 'tcp' || question.kind === 'registry') {
-      const to = question.kind === 'tcp' ? hostPort(question.address, question.port) : question.image;
-      connectResults[to] = CONNECT_RESULTS.find(one => one === answers[at]?.word) ?? 'unknown';
-    } else Object.assign(machineFacts, facts(text));
+
+  for (const [index, question] of questions.entries()) {
+    const { word = '', text = '' } = answers[index] ?? {};
+    switch (question.kind) {
+      case 'container':
+        Object.assign(containers, containerState(question.service, text, mask));
+        break;
+      case 'log':
+      case 'period':
+        logs.push({ name: `${question.service}/container.log`, text: mask(wholeLines(text)) });
+        break;
+      case 'file':
+        logs.push({ name: question.logName, text: mask(wholeLines(text)) });
+        break;
+      case 'tcp':
+        connectResults[hostPort(question.address, question.port)] = connectResultOf(word);
+        break;
+      case 'registry':
+        connectResults[question.image] = connectResultOf(word);
+        break;
+      case 'machine':
+        Object.assign(machineFacts, parseMachineFacts(text));
+    }
   }
+
   return {
     containers,
     logs: logs.filter(log => log.text.trim() !== ''),
@@ -175,6 +174,35 @@ export function parseProbeAnswer(
     machineFacts,
   };
 }
+
+/** A line `<name> <word>` of probe.sh. The word of a connection test is plain, and any other is `text` in base64. */
+interface AnswerLine {
+  readonly name: string;
+  readonly word: string;
+  readonly text: string;
+}
+
+/** Returns the lines after `begin`. @throws DeployError E_PROBE unless they are `count` answers and `end` */
+function splitAnswers(stdout: string, count: number): AnswerLine[] {
+  const lines = stdout.split('\n').flatMap((line): AnswerLine[] => {
+    const [, name, word = ''] = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line) ?? [];
+    return name === undefined ? [] : [{ name, word, text: Buffer.from(word, 'base64').toString('utf8') }];
+  });
+
+  const begin = lines.findIndex(line => line.name === 'begin' && line.text === 'starrocks-ha\n');
+  const answers = lines.slice(begin + 1);
+  const isComplete = begin >= 0 && answers.at(-1)?.name === 'end' && answers.length === count + 1;
+  if (isComplete) return answers;
+
+  throw new DeployError({
+    code: 'E_PROBE',
+    step: 'diagnose',
+    message: 'The answer of the machine is incomplete.',
+    hint: 'Run it again. If it fails again, check whether the login shell of the SSH user exits early.',
+  });
+}
+
+const connectResultOf = (word: string): ConnectResult => CONNECT_RESULTS.find(result => result === word) ?? 'unknown';
 
 /** probe.sh sends only the last so many bytes of an answer. */
 const ANSWER_BYTES = 200_000;
@@ -185,6 +213,7 @@ const wholeLines = (log: string): string => (Buffer.byteLength(log) < ANSWER_BYT
 function containerState(service: string, text: string, mask: LogMasker): Record<string, ContainerState> {
   const match = /^(\S+) (-?\d+) (true|false) (\d+) ?(.*)/s.exec(text.trim());
   if (match === null) return {};
+
   const [, status = '', exit = '', oom = '', restarts = '', error = ''] = match;
   const state = {
     status,
@@ -196,7 +225,7 @@ function containerState(service: string, text: string, mask: LogMasker): Record<
   return { [service]: state };
 }
 
-const facts = (text: string): Record<string, string> =>
+const parseMachineFacts = (text: string): Record<string, string> =>
   Object.fromEntries(
     text.split('\n').flatMap(line => {
       const match = /^(\w+) (.*)$/.exec(line);

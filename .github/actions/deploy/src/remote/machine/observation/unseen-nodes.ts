@@ -16,16 +16,18 @@ export function unseenNodesError(
 ): DeployError | null {
   if (unlisted_containers === undefined || docker.known) return null;
 
-  if (unlisted_containers === 'no-answer')
+  if (unlisted_containers === 'no-answer') {
     return new DeployError({
       code: 'E_DOCKER',
       host: address,
       message: `Docker on ${address} did not answer within ${dockerLimitSeconds(timeouts)} s, so its containers are unknown.`,
       hint: 'Its nodes may run. Check the load of that machine and run this again, or raise `timeouts.query`.',
     });
+  }
 
   const mayRunNodes = last_deploy !== null && listeners.length + foreign_starrocks.length > 0;
   if (!mayRunNodes) return null;
+
   return new DeployError({
     code: 'E_DOCKER',
     host: address,

@@ -13,12 +13,10 @@ export const readAuditRecordsCommand = (host: CompiledHost): string =>
 
 /** Returns the text of each run record. Skips any output of the login shell. */
 export function splitAuditRecords(stdout: string): string[] {
-  const said = stdout.split('\nstarrocks-ha history\n')[1]?.split('\nend\n')[0] ?? '';
-  return said
-    .split('\n')
-    .flatMap(line =>
-      /^[A-Za-z0-9+/=]+$/.test(line) && line !== 'end' ? [Buffer.from(line, 'base64').toString('utf8')] : [],
-    );
+  const output = stdout.split('\nstarrocks-ha history\n')[1]?.split('\nend\n')[0] ?? '';
+  const encodedRecords = output.split('\n').filter(line => /^[A-Za-z0-9+/=]+$/.test(line) && line !== 'end');
+
+  return encodedRecords.map(line => Buffer.from(line, 'base64').toString('utf8'));
 }
 
 export interface TaskRecordFile {
@@ -34,27 +32,24 @@ export interface TaskRecordFile {
 /** A disk that hangs must not hold up the `exec` with which somebody examines it. */
 const WRITE_LIMIT_MS = 10_000;
 
-/** @returns false if the machine cannot write the file @throws DeployError if it does not answer */
+/**
+ * Writes the record of a task on a machine. It needs no lock.
+ * @returns false if the machine cannot write the file
+ * @throws DeployError if the machine does not answer
+ */
 export async function writeTaskRecord(
   connection: Pick<StreamingConnection, 'attach'>,
   { address, ssh, deploy_dir }: CompiledHost,
   { kind, name, text, onNewMachine }: TaskRecordFile,
 ): Promise<boolean> {
-  const words = [
-    'sh',
-    '-c',
-    taskRecordScript,
-    'sh',
-    deploy_dir,
-    kind,
-    name,
-    `${Buffer.byteLength(text)}`,
-    onNewMachine,
-  ];
-  const ignored = new PassThrough().resume();
+  const byteCount = String(Buffer.byteLength(text));
+  const words = ['sh', '-c', taskRecordScript, 'sh', deploy_dir, kind, name, byteCount, onNewMachine];
   const command = `${ssh.sudo ? 'sudo -n ' : ''}${words.map(shellQuote).join(' ')}`;
+
+  const ignored = new PassThrough().resume();
   const { input, exitCode } = await connection.attach(command, { stdout: ignored, stderr: ignored });
   input.end(text);
+
   const timeoutError = () =>
     new DeployError({ code: 'E_SSH_TIMEOUT', message: `${address} did not write the record in time.`, hint: '' });
   return (await withDeadline(exitCode, { limitMs: WRITE_LIMIT_MS, timeoutError })) === 0;
@@ -72,6 +67,7 @@ export function readRestoreRecords(
   hosts: readonly CompiledHost[],
 ): Promise<string[]> {
   const script = `printf '\\n%s\\n' '${RESTORES_HEADING}' && { [ ! -e "$1" ] || cat "$1"; }`;
+
   const read = async (host: CompiledHost): Promise<string> => {
     const file = `${host.deploy_dir}/state/restores.json`;
     const { exitCode, stdout, stderr } = await connections.exec(
@@ -79,6 +75,7 @@ export function readRestoreRecords(
       `sh -c ${shellQuote(script)} sh ${shellQuote(file)}`,
     );
     if (exitCode === 0) return stdout.split(`\n${RESTORES_HEADING}\n`)[1] ?? '';
+
     throw new DeployError({
       code: 'E_RESTORE',
       host: host.address,
@@ -86,5 +83,6 @@ export function readRestoreRecords(
       hint: 'Fix that, and run this again.',
     });
   };
+
   return Promise.all(hosts.map(read));
 }

@@ -12,7 +12,8 @@ export function parseOpenRuns(text: string | null): Pick<ObservedMachine, 'open_
 
 const areCounts = (...values: readonly unknown[]): boolean => values.every(Number.isSafeInteger);
 
-const areTexts = (values: unknown): boolean => Array.isArray(values) && values.every(one => typeof one === 'string');
+const areTexts = (values: unknown): boolean =>
+  Array.isArray(values) && values.every(value => typeof value === 'string');
 
 /** A later version may add fields, and verbs that this one cannot advise. */
 function isOpenRun(record: OpenRun | null): boolean {
@@ -20,6 +21,7 @@ function isOpenRun(record: OpenRun | null): boolean {
 
   const { run, actor, commit, started, updated, scope, position } = record;
   const lists = [record.planned_hosts, record.changed_hosts, record.last_steps, record.joining_nodes];
+
   return (
     [[run, actor, commit, started, updated], scope.hosts ?? [], scope.lost ?? [], ...lists].every(areTexts) &&
     areCounts(Date.parse(started), Date.parse(updated)) &&

@@ -13,14 +13,13 @@ const foldersInUse = ({ service, container }: ClusterNode): string[] =>
   dataFoldersOf(service).map(folder => container?.mount_sources_by_target[folder.container] ?? folder.host);
 
 /** Returns the command that reads an FE's journal, in a container of its own that can change nothing. */
-export const journalEndCommand = (node: FeNode): string =>
-  [
-    ...['docker', 'run', '--rm', '--network', 'none', '--entrypoint', 'sh'],
-    ...['--volume', `${foldersInUse(node)[0]}/bdb:/journal:ro`, node.container?.image ?? node.service.image],
-    ...['-c', PRINT_JOURNAL],
-  ]
-    .map(shellQuote)
-    .join(' ');
+export function journalEndCommand(node: FeNode): string {
+  const image = node.container?.image ?? node.service.image;
+  const volume = `${foldersInUse(node)[0]}/bdb:/journal:ro`;
+  const options = ['--rm', '--network', 'none', '--entrypoint', 'sh', '--volume', volume];
+
+  return ['docker', 'run', ...options, image, '-c', PRINT_JOURNAL].map(shellQuote).join(' ');
+}
 
 /** Prints the token by which the nodes of a cluster know each other. It is a secret, so no observation keeps it. */
 export const clusterTokenCommand = (node: FeNode): string =>
@@ -35,9 +34,9 @@ const failureOf = ({ exitCode, stderr }: ExecResult): KnownOrUnknown<never> =>
 /** Returns the number (VLSN) of the journal's last entry. */
 export function parseJournalEnd(result: ExecResult): KnownOrUnknown<number> {
   // The tool prints on stderr, and groups the digits.
-  const ends = [...`${result.stdout}\n${result.stderr}`.matchAll(/lastVLSN = (\d[\d,.]*)/g)].map(([, end = '']) =>
-    Number(end.replace(/\D/g, '')),
-  );
+  const matches = [...`${result.stdout}\n${result.stderr}`.matchAll(/lastVLSN = (\d[\d,.]*)/g)];
+  const ends = matches.map(([, end = '']) => Number(end.replace(/\D/g, '')));
+
   return result.exitCode === 0 && ends.length > 0 ? knownValue(Math.max(...ends)) : failureOf(result);
 }
 

@@ -30,16 +30,20 @@ export async function* readMetadataImage(machine: FeHostWithConnection, number: 
   );
   const end = () => output.end();
   succeeded.then(end, end);
-  let before: Buffer | null = Buffer.alloc(0);
+
+  // Null once FIRST_LINE has passed.
+  let preamble: Buffer | null = Buffer.alloc(0);
   try {
     for await (const chunk of output) {
-      if (before === null) yield chunk;
-      else {
-        const seen: Buffer = Buffer.concat([before, chunk]);
-        const at = seen.indexOf(FIRST_LINE);
-        before = at < 0 ? seen : null;
-        if (at >= 0) yield seen.subarray(at + FIRST_LINE.length);
+      if (preamble === null) {
+        yield chunk;
+        continue;
       }
+
+      const received: Buffer = Buffer.concat([preamble, chunk]);
+      const start = received.indexOf(FIRST_LINE);
+      preamble = start < 0 ? received : null;
+      if (start >= 0) yield received.subarray(start + FIRST_LINE.length);
     }
     await succeeded;
   } finally {
@@ -65,6 +69,7 @@ export async function writeMetadataImage(
 ): Promise<void> {
   const { input, succeeded } = await startScript(machine, ['write', folder], new PassThrough().resume());
   const source = Readable.from(archive);
+
   try {
     source.pipe(input);
     await new Promise((resolve, reject) => {
@@ -82,24 +87,26 @@ async function startScript(
   words: readonly string[],
   stdout: Writable,
 ): Promise<{ readonly input: Writable; readonly succeeded: Promise<void> }> {
-  let said = '';
+  let errorText = '';
   const stderr = new Writable({
     write: (chunk, _encoding, done) => {
-      said = `${said}${chunk}`.slice(-2000);
+      errorText = `${errorText}${chunk}`.slice(-2000);
       done();
     },
   });
+
   const command = ['sh', '-c', shellQuote(minifyScript(script)), 'sh', ...words.map(shellQuote)].join(' ');
-  const { input, exitCode: over } = await connection.attach(`${host.ssh.sudo ? 'sudo -n ' : ''}${command}`, {
+  const { input, exitCode } = await connection.attach(`${host.ssh.sudo ? 'sudo -n ' : ''}${command}`, {
     stdout,
     stderr,
   });
-  const succeeded = over.then(code => {
+
+  const succeeded = exitCode.then(code => {
     if (code === 0) return;
     throw new DeployError({
       code: 'E_METADATA',
       host: host.address,
-      message: `${host.address} cannot ${words[0]} the image of the metadata: ${said.trim().split('\n').at(-1) || 'the command was killed'}.`,
+      message: `${host.address} cannot ${words[0]} the image of the metadata: ${errorText.trim().split('\n').at(-1) || 'the command was killed'}.`,
       hint: 'Fix that, and run this again.',
     });
   });

@@ -29,10 +29,13 @@ export class ImageSender {
    */
   async send(image: string, target: Target): Promise<void> {
     const platform = await askDocker(target, ['version', '--format', PLATFORM]);
-    await this.#localImages.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async here => {
-      if ((await remoteLayers(image, target)) === here.layerDigestsJson) return;
-      await this.#parallelismLimit.run(() => load(here, target));
-      if ((await remoteLayers(image, target)) === here.layerDigestsJson) return;
+
+    await this.#localImages.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async localImage => {
+      if ((await remoteLayers(image, target)) === localImage.layerDigestsJson) return;
+
+      await this.#parallelismLimit.run(() => transferImage(localImage, target));
+      if ((await remoteLayers(image, target)) === localImage.layerDigestsJson) return;
+
       throw notSentError(
         image,
         target.connection.address,
@@ -57,25 +60,28 @@ async function askDocker(target: Target, words: readonly string[]): Promise<stri
 const remoteLayers = (image: string, target: Target): Promise<string> =>
   askDocker(target, ['image', 'inspect', '--format', LAYERS, image]);
 
-async function load({ image, dockerSaveArgs }: LocalImage, target: Target): Promise<void> {
+async function transferImage({ image, dockerSaveArgs }: LocalImage, target: Target): Promise<void> {
   const { connection, limitSeconds } = target;
+
   const { stream, stderr } = await connection.open(dockerCommand(target, ['load', '--quiet']));
   const loadErrors = keepEndOf(stderr);
   const loadOutput = keepEndOf(stream);
-  const code = new Promise<number | null>(resolve => {
+  const loadCode = new Promise<number | null>(resolve => {
     stream.on('exit', resolve);
     stream.on('close', () => resolve(null));
   });
+
   const saving = spawn('docker', dockerSaveArgs, { stdio: ['ignore', 'pipe', 'pipe'] });
   const saveErrors = keepEndOf(saving.stderr);
   const saveCode = new Promise<number | null>(resolve => saving.on('close', resolve));
   const closed = new Promise(resolve => stream.once('end', resolve).once('close', resolve));
   const limit = AbortSignal.timeout(limitSeconds * 1000);
+
   try {
     await pipeline(saving.stdout, createGzip({ level: 1 }), stream, { signal: limit });
-    const ended = await code;
+    const exitCode = await loadCode;
     await closed;
-    if (ended !== 0) throw new Error(lastLineOf(loadErrors()) || `docker load exited with ${ended}`);
+    if (exitCode !== 0) throw new Error(lastLineOf(loadErrors()) || `docker load exited with ${exitCode}`);
     if ((await saveCode) !== 0) throw new Error('docker save failed');
 
     // The containerd image store reports this on standard output, succeeds, and keeps an image that cannot start.
@@ -86,20 +92,20 @@ async function load({ image, dockerSaveArgs }: LocalImage, target: Target): Prom
     }
   } catch (error) {
     // If the machine has ended the transfer, `docker save` fails only for its broken pipe.
-    if (saving.stdout.readableEnded && (await saveCode) !== 0)
+    if (saving.stdout.readableEnded && (await saveCode) !== 0) {
       throw notSentError(
         image,
         connection.address,
         `\`docker save\` failed on the computer that runs this deploy: ${lastLineOf(saveErrors())}`,
         'Remove the image on that computer, pull it again, and deploy.',
       );
-    const late = limit.aborted ? `it took longer than ${limitSeconds} s` : (error as Error).message;
-    throw notSentError(
-      image,
-      connection.address,
-      late,
-      limit.aborted ? '`timeouts.pull` sets the limit.' : 'Check the disk and Docker there, then deploy again.',
-    );
+    }
+
+    const reason = limit.aborted ? `it took longer than ${limitSeconds} s` : (error as Error).message;
+    const hint = limit.aborted
+      ? '`timeouts.pull` sets the limit.'
+      : 'Check the disk and Docker there, then deploy again.';
+    throw notSentError(image, connection.address, reason, hint);
   } finally {
     saving.kill();
     stream.destroy();
@@ -117,11 +123,11 @@ function keepEndOf(stream: NodeJS.ReadableStream): () => string {
 
 const lastLineOf = (text: string): string => text.trim().split('\n').at(-1) ?? '';
 
-const notSentError = (image: string, host: string, why: string, hint: string): DeployError =>
+const notSentError = (image: string, host: string, reason: string, hint: string): DeployError =>
   new DeployError({
     code: 'E_IMAGE_SENT',
     host,
-    message: `The image ${image} cannot be sent to ${host}: ${why.replace(/\.$/, '')}.`,
+    message: `The image ${image} cannot be sent to ${host}: ${reason.replace(/\.$/, '')}.`,
     hint,
   });
 
@@ -155,25 +161,27 @@ class LocalImages {
    * @param platform such as `linux/amd64`; null for that of this machine
    * @throws DeployError E_IMAGE_SENT
    */
-  async use<T>(image: string, platform: string | null, work: (here: LocalImage) => Promise<T>): Promise<T> {
-    let turn = this.#leases.get(image);
-    while (turn !== undefined && turn.platform !== platform) {
-      await turn.released;
-      turn = this.#leases.get(image);
+  async use<T>(image: string, platform: string | null, work: (localImage: LocalImage) => Promise<T>): Promise<T> {
+    let lease = this.#leases.get(image);
+    while (lease !== undefined && lease.platform !== platform) {
+      await lease.released;
+      lease = this.#leases.get(image);
     }
-    if (turn === undefined) {
-      const { promise: over, resolve: end } = withResolvers();
-      turn = { platform, localImage: findOrPull(image, platform), released: over, release: end, userCount: 0 };
-      this.#leases.set(image, turn);
+
+    if (lease === undefined) {
+      const { promise: released, resolve: release } = withResolvers();
+      lease = { platform, localImage: findOrPull(image, platform), released, release, userCount: 0 };
+      this.#leases.set(image, lease);
     }
-    turn.userCount += 1;
+
+    lease.userCount += 1;
     try {
-      return await work(await turn.localImage);
+      return await work(await lease.localImage);
     } finally {
-      turn.userCount -= 1;
-      if (turn.userCount === 0) {
+      lease.userCount -= 1;
+      if (lease.userCount === 0) {
         this.#leases.delete(image);
-        turn.release();
+        lease.release();
       }
     }
   }
@@ -201,18 +209,22 @@ async function docker(...args: string[]): Promise<{ readonly ok: boolean; readon
 async function findOrPull(image: string, platform: string | null): Promise<LocalImage> {
   const before = await inspectLocalImage(image, platform);
   if ('layerDigestsJson' in before) return before;
-  const choice = platform === null ? [] : ['--platform', platform];
-  const pulled = await docker('pull', '--quiet', ...choice, image);
+
+  const platformOption = platform === null ? [] : ['--platform', platform];
+  const pulled = await docker('pull', '--quiet', ...platformOption, image);
   const after = pulled.ok ? await inspectLocalImage(image, platform) : before;
   if ('layerDigestsJson' in after) return after;
-  const wanted = platform === null ? '' : ` for ${platform}`;
-  const has = after.availablePlatform === null ? 'does not have it' : `has it for ${after.availablePlatform} only`;
+
+  const forPlatform = platform === null ? '' : ` for ${platform}`;
+  const availability =
+    after.availablePlatform === null ? 'does not have it' : `has it for ${after.availablePlatform} only`;
+  const pullFailure = pulled.ok ? '' : `, and cannot pull it: ${pulled.outputOrError.replace(/\.$/, '')}`;
   throw new DeployError({
     code: 'E_IMAGE_SENT',
-    message: `The image ${image} cannot be sent${wanted}: the machine that runs this deploy ${has}${pulled.ok ? '' : `, and cannot pull it: ${pulled.outputOrError.replace(/\.$/, '')}`}.`,
+    message: `The image ${image} cannot be sent${forPlatform}: the machine that runs this deploy ${availability}${pullFailure}.`,
     hint: pulled.ok
-      ? `If the image exists${wanted}, update Docker there to 28.1 or later. Otherwise write another one into \`images\`.`
-      : `Start Docker there, and pull or load the image${wanted}. A runner in a container has no Docker: deploy from a terminal, or use a registry mirror in place of \`images.over_ssh\`.`,
+      ? `If the image exists${forPlatform}, update Docker there to 28.1 or later. Otherwise write another one into \`images\`.`
+      : `Start Docker there, and pull or load the image${forPlatform}. A runner in a container has no Docker: deploy from a terminal, or use a registry mirror in place of \`images.over_ssh\`.`,
   });
 }
 
@@ -229,8 +241,10 @@ async function inspectLocalImage(
 ): Promise<LocalImage | { readonly availablePlatform: string | null }> {
   const { ok, outputOrError } = await docker('image', 'inspect', '--format', FORMAT, image);
   if (!ok) return { availablePlatform: null };
-  const [has = '', layers = ''] = outputOrError.split(' ');
+
+  const [defaultPlatform = '', layers = ''] = outputOrError.split(' ');
   if (platform === null) return { image, layerDigestsJson: layers, dockerSaveArgs: ['save', image] };
+
   // Without `--platform`, a Docker that keeps several platforms shows this machine's and saves all of them.
   const chosen = await docker('image', 'inspect', '--platform', platform, '--format', FORMAT, image);
   if (chosen.ok && chosen.outputOrError.startsWith(`${platform} `)) {
@@ -240,7 +254,8 @@ async function inspectLocalImage(
       dockerSaveArgs: ['save', '--platform', platform, image],
     };
   }
-  return has === platform
+
+  return defaultPlatform === platform
     ? { image, layerDigestsJson: layers, dockerSaveArgs: ['save', image] }
-    : { availablePlatform: has };
+    : { availablePlatform: defaultPlatform };
 }

@@ -31,21 +31,25 @@ export async function runStreamedCommand(
   to: { readonly stdout: Writable; readonly stderr: Writable },
 ): Promise<StoppableCommand> {
   const shell = (script: string): string => `${sudo ? 'sudo -n ' : ''}sh -c ${shellQuote(script)}`;
-  const line = `${shell(minifyScript(attachedScript))} sh ${lifetime} ${shellQuote(command)}`;
+  const commandLine = `${shell(minifyScript(attachedScript))} sh ${lifetime} ${shellQuote(command)}`;
+
   if (lifetime === 'tied') {
-    const running = await connection.attach(line, to);
+    const running = await connection.attach(commandLine, to);
     return { ...running, stop: async () => void running.input.end() };
   }
+
   const mark = `${randomUUID()}:`;
   const { output, group } = withoutMarkedLine(mark);
   output.pipe(to.stdout, { end: false });
-  const { input, exitCode } = await connection.attach(`${line} ${mark}`, { ...to, stdout: output });
+  const { input, exitCode } = await connection.attach(`${commandLine} ${mark}`, { ...to, stdout: output });
+
   // The request takes a channel of its own. In the command's channel, it would wait behind input that nobody reads.
   const requestStop = async (): Promise<void> => {
     const id = await group;
     if (id !== null) await connection.exec(shell(`kill -- -${id} || kill ${id}`), STOP_LIMITS);
   };
   let stopRequest: Promise<void> | undefined;
+
   return {
     input,
     // The command may end before the request is answered. Closing the connection then would make the request fail.
@@ -62,27 +66,30 @@ export async function runStreamedCommand(
  * something before that line. `group` is null if the command never started.
  */
 function withoutMarkedLine(mark: string): { readonly output: Transform; readonly group: Promise<number | null> } {
-  let tell: (id: number | null) => void = () => undefined;
+  let resolveGroup: (id: number | null) => void = () => undefined;
   const group = new Promise<number | null>(resolve => {
-    tell = resolve;
+    resolveGroup = resolve;
   });
   // Latin-1 keeps every byte. Null once the line has passed.
-  let held: string | null = '';
+  let heldOutput: string | null = '';
   const output = new Transform({
     transform(chunk: Buffer, _encoding, done) {
-      if (held === null) return done(null, chunk);
-      held += chunk.toString('latin1');
-      const [line, id] = new RegExp(`${mark}(\\d+)\n`).exec(held) ?? [];
+      if (heldOutput === null) return done(null, chunk);
+
+      heldOutput += chunk.toString('latin1');
+      const [line, id] = new RegExp(`${mark}(\\d+)\n`).exec(heldOutput) ?? [];
       if (line === undefined) return done();
-      const rest = held.replace(line, '');
-      held = null;
-      tell(Number(id));
+
+      const rest = heldOutput.replace(line, '');
+      heldOutput = null;
+      resolveGroup(Number(id));
       done(null, Buffer.from(rest, 'latin1'));
     },
     flush(done) {
-      tell(null);
-      done(null, Buffer.from(held ?? '', 'latin1'));
+      resolveGroup(null);
+      done(null, Buffer.from(heldOutput ?? '', 'latin1'));
     },
   });
+
   return { output, group };
 }

@@ -3,6 +3,7 @@
  */
 export function parseJsonOrNull<T>(text: string | null): T | null {
   if (text === null) return null;
+
   try {
     return JSON.parse(text) as T;
   } catch {

@@ -70,16 +70,18 @@ export class MachineConnections {
   /** Observes the machine with one command, and connects to it first if necessary. */
   async observe(host: CompiledHost): Promise<KnownOrUnknown<ObservedMachine>> {
     if (host.maintenance) return IN_MAINTENANCE;
+
     return this.parallelismLimit.run(async () => {
       try {
         const { address, ssh } = host;
         const connection = this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
-        const asked = Date.now();
+
+        const askedAtMs = Date.now();
         const answer = await connection.exec(
           readMachineStateCommand(host, this.#options.cluster.timeouts),
           this.#limits,
         );
-        const machine = parseObservedMachine(host, this.#options.cluster, answer, asked);
+        const machine = parseObservedMachine(host, this.#options.cluster, answer, askedAtMs);
         this.#lastObservedByAddress.set(address, machine);
         return knownValue(machine);
       } catch (error) {
@@ -93,6 +95,7 @@ export class MachineConnections {
    */
   failed(address: string, error: unknown): KnownOrUnknown<never> {
     if (!(error instanceof DeployError)) throw error;
+
     this.errorsByAddress.set(address, error);
     return unknownWithCause(this.#causeOf(address, error), error.problem.message.replace(/\.$/, ''));
   }
@@ -113,7 +116,8 @@ export class MachineConnections {
   reached(address: string): StreamingConnection {
     const connection = this.#pool.get(address);
     if (connection !== undefined) return connection;
-    throw this.errorsByAddress.get(address) ?? unreachable(address);
+
+    throw this.errorsByAddress.get(address) ?? unreachableError(address);
   }
 
   /** Returns the route to StarRocks through this machine's SSH connection; undefined if the machine was not reached. */
@@ -135,6 +139,7 @@ export class MachineConnections {
         throw error;
       }
     };
+
     return { address, clock_skew_ms: this.#lastObservedByAddress.get(address)?.clock_skew_ms ?? 0, forward };
   }
 
@@ -146,11 +151,12 @@ export class MachineConnections {
   /** Returns whether the machine's SSH server forwards to the ports of its nodes; null if that cannot be tested. */
   async forwards(host: CompiledHost): Promise<boolean | null> {
     const port = host.fe?.ports.query_port ?? host.be[0]?.ports.be_http_port ?? host.tools?.[0]?.port;
-    const ask = this.ask(host.address);
-    if (port === undefined || ask === undefined) return null;
+    const route = this.ask(host.address);
+    if (port === undefined || route === undefined) return null;
+
     const timeoutError = () => new Error('no answer');
     try {
-      const stream = await withDeadline(ask.forward(host.address, port), {
+      const stream = await withDeadline(route.forward(host.address, port), {
         limitMs: this.#limits.timeoutMs,
         timeoutError,
       });
@@ -168,10 +174,11 @@ export class MachineConnections {
    */
   withNonForwardingAsUnknown(hosts: World['hosts']): World['hosts'] {
     // Keep an earlier reason: sshd also forwards nothing for a user whose password has expired.
-    const deaf = [...this.#hostsWithoutForwarding]
+    const unknownHosts = [...this.#hostsWithoutForwarding]
       .filter(address => hosts[address]?.known !== false)
       .map(address => [address, this.failed(address, sshForwardingDisabledError(address))] as const);
-    return { ...hosts, ...Object.fromEntries(deaf) };
+
+    return { ...hosts, ...Object.fromEntries(unknownHosts) };
   }
 
   /**
@@ -196,11 +203,12 @@ export class MachineConnections {
   }
 
   /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
-  async lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined> {
-    const connection = this.#pool.get(on);
+  async lookUp(names: readonly string[], address: string): Promise<ReadonlyMap<string, string> | undefined> {
+    const connection = this.#pool.get(address);
     if (connection === undefined) return undefined;
-    const answer = await connection.exec(resolveNamesCommand(names, on), this.#limits).catch(() => null);
-    return parseResolvedNames(answer?.stdout ?? '', on);
+
+    const answer = await connection.exec(resolveNamesCommand(names, address), this.#limits).catch(() => null);
+    return parseResolvedNames(answer?.stdout ?? '', address);
   }
 
   /** Runs a command that does not change the cluster, under sudo if the machine needs that. */
@@ -214,22 +222,27 @@ export class MachineConnections {
    * others: a dead connection counts as open until its keepalives run out.
    */
   async haveAllEnded(): Promise<boolean> {
-    const all = this.addresses.map(address => this.reached(address));
+    const connections = this.addresses.map(address => this.reached(address));
     const hasEnded = ({ closedSignal }: StreamingConnection) => closedSignal.aborted;
     const hasTimedOut = ({ address }: StreamingConnection) =>
       this.errorsByAddress.get(address)?.problem.code === 'E_SSH_TIMEOUT';
-    if (all.length < 2 || !all.some(one => hasEnded(one) || hasTimedOut(one))) return false;
+
+    if (connections.length < 2 || !connections.some(connection => hasEnded(connection) || hasTimedOut(connection)))
+      return false;
+
     const limits = { ...this.#limits, timeoutMs: 3 * this.#options.cluster.timeouts.ssh * 1000 };
-    await Promise.any(all.map(one => one.exec('true', limits))).catch(() => undefined);
+    await Promise.any(connections.map(connection => connection.exec('true', limits))).catch(() => undefined);
+
     // A connection signals its end one turn after its commands fail.
     await nextTurn();
-    return all.every(hasEnded);
+    return connections.every(hasEnded);
   }
 
   /** Tries one new login for each lost connection. More would delay every observation while a machine is down. */
   async replaceIfLost({ address, ssh }: CompiledHost): Promise<void> {
     const last = this.#pool.get(address);
     if (last?.closedSignal.aborted !== true || this.#retriedConnections.has(last)) return;
+
     this.#retriedConnections.add(last);
     const connection = await nullOnDeployError(this.#pool.connect({ ...ssh, address }));
     if (connection !== null) this.errorsByAddress.delete(address);
@@ -246,7 +259,7 @@ export class MachineConnections {
   }
 }
 
-const unreachable = (address: string): DeployError =>
+const unreachableError = (address: string): DeployError =>
   new DeployError({
     code: 'E_UNREACHABLE',
     host: address,
@@ -257,22 +270,22 @@ const unreachable = (address: string): DeployError =>
 /**
  * Returns a shell command that resolves host names on a machine. It looks them up in parallel, because an unknown name
  * may take as long as the name server's timeout.
- * @param asked the machine's address; it decides between IPv4 and IPv6 answers
+ * @param machineAddress decides between IPv4 and IPv6 answers
  */
-export const resolveNamesCommand = (names: readonly string[], asked: string): string =>
-  `sh -c ${shellQuote(RESOLVE_SCRIPT)} ${isIpv6(asked) ? 'ahostsv6' : 'ahostsv4'} ${names.map(shellQuote).join(' ')}`;
+export const resolveNamesCommand = (names: readonly string[], machineAddress: string): string =>
+  `sh -c ${shellQuote(RESOLVE_SCRIPT)} ${isIpv6(machineAddress) ? 'ahostsv6' : 'ahostsv4'} ${names.map(shellQuote).join(' ')}`;
 
 const RESOLVE_SCRIPT = 'for name; do echo "$name $(timeout 4 getent "$0" -- "$name" | head -n 1)" & done; wait';
 
 /**
  * Returns the address of each name that was resolved.
- * @param asked the machine's address. It replaces a loopback answer: some machines map their own name to 127.0.1.1
+ * @param machineAddress replaces a loopback answer: some machines map their own name to 127.0.1.1
  */
-export const parseResolvedNames = (text: string, asked: string): ReadonlyMap<string, string> =>
+export const parseResolvedNames = (text: string, machineAddress: string): ReadonlyMap<string, string> =>
   new Map(
     text.split('\n').flatMap(line => {
       const [, name, address] = /^(\S+) (\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)\s/.exec(line) ?? [];
       if (name === undefined || address === undefined) return [];
-      return [[name, address === '127.0.1.1' || address === '127.0.0.1' ? asked : address] as const];
+      return [[name, address === '127.0.1.1' || address === '127.0.0.1' ? machineAddress : address] as const];
     }),
   );

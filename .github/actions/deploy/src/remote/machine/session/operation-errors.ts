@@ -201,7 +201,7 @@ export const preRebootCommandError = ({ address }: CompiledHost, code: number, o
  * @param output what the operation printed, secrets already redacted
  */
 export const operationError = (host: CompiledHost, step: string, output: string): DeployError =>
-  explain(
+  explainFailure(
     { host, step, output },
     CAUSES,
     'Fix the reported error and deploy again: the next run checks the machine and continues.',
@@ -209,7 +209,11 @@ export const operationError = (host: CompiledHost, step: string, output: string)
 
 /** Like `operationError`, for a failed pull: it writes nothing into deploy_dir, and only it talks to a registry. */
 export const pullError = (host: CompiledHost, step: string, output: string): DeployError =>
-  explain({ host, step, output }, PULL_CAUSES, `Fix the reported error, or ${SEND_OVER_SSH}. Then deploy again.`);
+  explainFailure(
+    { host, step, output },
+    PULL_CAUSES,
+    `Fix the reported error, or ${SEND_OVER_SSH}. Then deploy again.`,
+  );
 
 interface Failure {
   readonly host: CompiledHost;
@@ -217,13 +221,14 @@ interface Failure {
   readonly output: string;
 }
 
-function explain({ host, step, output }: Failure, causes: readonly Cause[], generalHint: string): DeployError {
+function explainFailure({ host, step, output }: Failure, causes: readonly Cause[], generalHint: string): DeployError {
   const lines = output
     .trim()
     .split('\n')
     .filter(line => line.trim() !== '');
-  const cause = causes.find(one => one.errorPattern.test(output));
+  const cause = causes.find(known => known.errorPattern.test(output));
   const detail = lines.slice(-DETAIL_LINES);
+
   if (cause !== undefined) {
     return new DeployError({
       code: cause.code,
@@ -234,6 +239,7 @@ function explain({ host, step, output }: Failure, causes: readonly Cause[], gene
       detail,
     });
   }
+
   return new DeployError({
     code: 'E_OPERATION',
     host: host.address,

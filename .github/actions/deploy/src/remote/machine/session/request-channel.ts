@@ -35,9 +35,10 @@ function frame({ operationName, args = {}, payload = Buffer.alloc(0) }: SessionR
   const block = Object.entries(args)
     .map(([name, value]) => argumentLines(name, value))
     .join('');
-  const first = `${operationName} ${block.length} ${payload.length}\n`;
-  const fits = first.length + block.length < HEADER_BYTES;
-  const header = `${first}${fits ? block : ''}`.padEnd(HEADER_BYTES - 1);
+
+  const firstLine = `${operationName} ${block.length} ${payload.length}\n`;
+  const fits = firstLine.length + block.length < HEADER_BYTES;
+  const header = `${firstLine}${fits ? block : ''}`.padEnd(HEADER_BYTES - 1);
   // End the header with a dot, because the shell's command substitution would otherwise drop its trailing newlines.
   return Buffer.concat([Buffer.from(`${header}.${fits ? '' : block}`), payload]);
 }
@@ -93,19 +94,21 @@ export class ShellRequestChannel {
       this.#resolveEnded = resolve;
     });
     this.#pingTimer = setInterval(() => this.#ping(), PING_MS);
+
     stderr.on('data', (chunk: Buffer) => {
       this.#stderrText = `${this.#stderrText}${chunk.toString('utf8')}`.slice(-2000);
     });
-    stream.on('data', (chunk: Buffer) => this.#take(chunk));
-    const over = () => {
+    stream.on('data', (chunk: Buffer) => this.#receive(chunk));
+
+    const handleEnd = () => {
       if (stderr.readableEnded || stderr.destroyed) return this.#end();
       // The shell's last error message may still be on its way: wait for it, but not for long.
       for (const event of ['end', 'close']) stderr.once(event, () => this.#end());
       setTimeout(() => this.#end(), STDERR_WAIT_MS);
     };
     // Without this handler, a connection that is cut during a write would end the process.
-    stream.on('error', over);
-    stream.once('end', over).once('close', over);
+    stream.on('error', handleEnd);
+    stream.once('end', handleEnd).once('close', handleEnd);
   }
 
   /** Sends a request that gets no answer. */
@@ -113,17 +116,18 @@ export class ShellRequestChannel {
     if (!this.#isClosed) this.#stream.write(frame(request));
   }
 
-  ask(request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> {
-    if (this.#isClosed) return Promise.reject(this.#lost(what));
+  ask(request: SessionRequest, description: string, limitSeconds: number): Promise<SessionResponse> {
+    if (this.#isClosed) return Promise.reject(this.#lostError(description));
     this.#stream.write(frame(request));
-    return this.answer(what, seconds);
+    return this.answer(description, limitSeconds);
   }
 
   answer(description: string, limitSeconds: number): Promise<SessionResponse> {
-    if (this.#isClosed) return Promise.reject(this.#lost(description));
+    if (this.#isClosed) return Promise.reject(this.#lostError(description));
+
     return new Promise((resolve, reject) => {
       this.#pendingRequests.push({ resolve, reject, description, limitSeconds });
-      if (this.#pendingRequests.length === 1) this.#watch();
+      if (this.#pendingRequests.length === 1) this.#restartAnswerTimer();
     });
   }
 
@@ -137,6 +141,7 @@ export class ShellRequestChannel {
       await nullOnDeployError(this.ask({ operationName: 'observe' }, 'its lock was checked', limitSeconds));
       this.#wasPaused = false;
     }
+
     return !this.#isClosed && !this.#stream.readableEnded;
   }
 
@@ -161,14 +166,15 @@ export class ShellRequestChannel {
   }
 
   /** Starts the timeout of the oldest pending request only, because the machine answers requests one by one. */
-  #watch(): void {
+  #restartAnswerTimer(): void {
     clearTimeout(this.#answerTimer);
-    const [first] = this.#pendingRequests;
-    if (first !== undefined) this.#answerTimer = setTimeout(() => this.#tooLate(first), first.limitSeconds * 1000);
+    const [oldest] = this.#pendingRequests;
+    if (oldest !== undefined)
+      this.#answerTimer = setTimeout(() => this.#failOnTimeout(oldest), oldest.limitSeconds * 1000);
   }
 
   /** Ends the session after a timeout: a late answer would be taken for the answer to the next request. */
-  #tooLate({ description, limitSeconds }: PendingRequest): void {
+  #failOnTimeout({ description, limitSeconds }: PendingRequest): void {
     const error = new DeployError({
       code: 'E_SSH_TIMEOUT',
       host: this.#address,
@@ -184,33 +190,34 @@ export class ShellRequestChannel {
     this.#isClosed = true;
     clearInterval(this.#pingTimer);
     clearTimeout(this.#answerTimer);
-    for (const { reject, description } of this.#pendingRequests.splice(0)) reject(this.#lost(description));
+    for (const { reject, description } of this.#pendingRequests.splice(0)) reject(this.#lostError(description));
     this.#resolveEnded();
   }
 
-  #take(chunk: Buffer): void {
+  #receive(chunk: Buffer): void {
     let rest = chunk;
-    for (let at = rest.indexOf(NEWLINE); at >= 0; at = rest.indexOf(NEWLINE)) {
-      this.#read(Buffer.concat([...this.#partialLine, rest.subarray(0, at)]).toString('latin1'));
+    for (let lineEnd = rest.indexOf(NEWLINE); lineEnd >= 0; lineEnd = rest.indexOf(NEWLINE)) {
+      this.#handleAnswerLine(Buffer.concat([...this.#partialLine, rest.subarray(0, lineEnd)]).toString('latin1'));
       this.#partialLine = [];
-      rest = rest.subarray(at + 1);
+      rest = rest.subarray(lineEnd + 1);
     }
     if (rest.length > 0) this.#partialLine.push(rest);
   }
 
-  #read(line: string): void {
-    const plain = line.startsWith('= ');
-    const bytes = plain ? Buffer.from(line.slice(2)) : Buffer.from(line, 'base64');
+  #handleAnswerLine(line: string): void {
+    const isPlain = line.startsWith('= ');
+    const bytes = isPlain ? Buffer.from(line.slice(2)) : Buffer.from(line, 'base64');
     const [nonce, , code] = bytes.toString('latin1', 0, ANSWER_HEADER_BYTES).trimEnd().split(' ');
     // Skip lines that lack this session's random id (the nonce), such as output of the login shell.
     if (nonce !== this.#nonce) return;
+
     this.#pendingRequests.shift()?.resolve({ exitCode: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
-    this.#watch();
+    this.#restartAnswerTimer();
   }
 
-  #lost(what: string): DeployError {
-    const said = this.#stderrText.trim();
-    const error = connectionLostError(this.#address, what);
-    return said === '' ? error : new DeployError({ ...error.problem, detail: said.split('\n') });
+  #lostError(description: string): DeployError {
+    const stderr = this.#stderrText.trim();
+    const error = connectionLostError(this.#address, description);
+    return stderr === '' ? error : new DeployError({ ...error.problem, detail: stderr.split('\n') });
   }
 }

@@ -351,10 +351,12 @@ export function dockerLoginConfig(
   image: string,
   { cluster: { registry_login: login }, service_secrets = {} }: SessionRequestContext,
 ): Buffer {
-  const [first = '', ...more] = image.split('/');
+  const [firstPart = '', ...otherParts] = image.split('/');
   // Docker treats the first part as a registry if it looks like a host name.
-  const registry = more.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';
+  const namesRegistry = otherParts.length > 0 && /[.:]|^localhost$/.test(firstPart);
+  const registry = namesRegistry ? firstPart : 'docker.io';
   if (login === undefined || login.registry !== registry) return Buffer.alloc(0);
+
   const auth = Buffer.from(`${login.user}:${service_secrets[login.password_env] ?? ''}`).toString('base64');
   const name = registry === 'docker.io' ? 'https://index.docker.io/v1/' : registry;
   return Buffer.from(JSON.stringify({ auths: { [name]: { auth } } }));
@@ -375,7 +377,8 @@ export const feFolderOnHost = ({ fe }: CompiledHost, use: 'meta' | 'state-copy')
 /** Returns `<folder in the container> <folder on the machine>` for each folder with the service's persistent data. */
 function dataMountLines(host: CompiledHost, name: ServiceName): string[] {
   const data = foldersOf(host, name).filter(({ use }) => use === 'meta' || use === 'storage');
-  const tool = host.tools?.find(one => one.name === name);
+  const tool = host.tools?.find(service => service.name === name);
+
   return [
     ...data.map(folder => `${folder.container} ${folder.host}`),
     ...(tool === undefined ? [] : [`${AUXILIARY_SERVICE_DATA_FOLDERS[tool.kind]} ${tool.data}`]),
@@ -400,6 +403,7 @@ const stateCopyFolder = (host: CompiledHost, service: ServiceName): string =>
 
 export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequestContext): string {
   const { commit, run } = lockOwner;
+
   return JSON.stringify({
     format: 2,
     cluster: cluster.cluster,
@@ -418,6 +422,7 @@ async function packFiles(host: CompiledHost, files: ReadonlyMap<string, Buffer>)
     tar.entry({ name: path, mode: Number.parseInt(mode, 8), mtime: new Date(0) }, files.get(path) ?? Buffer.alloc(0));
   }
   tar.finalize();
+
   const chunks: Buffer[] = [];
   for await (const chunk of tar) chunks.push(chunk as Buffer);
   return Buffer.concat(chunks);

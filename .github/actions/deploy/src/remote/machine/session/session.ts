@@ -13,6 +13,7 @@ import definitionsScript from '../nodes/definitions.sh';
 import { type CachedMachineFacts, observeScriptArguments, parseObservedMachine } from '../observation/observation.ts';
 import observeScript from '../observation/observe.sh';
 import filesScript from '../settings/files.sh';
+import { parseJsonOrNull } from './command-output.ts';
 import { operationError, preRebootCommandError, pullError } from './operation-errors.ts';
 import { type SessionRequest, type SessionResponse, ShellRequestChannel } from './request-channel.ts';
 import {
@@ -37,6 +38,9 @@ export interface MachineSessionContext extends SessionRequestContext {
   readonly idleLimitSeconds?: number;
 }
 
+/** Receives the progress of a long operation, such as `41 % of 120 GB`. */
+type ProgressListener = (progress: string) => void;
+
 /** A shell that stays open on one machine and runs operations there: see session.sh. */
 export interface MachineSession {
   /** Takes the machine's lock and observes the machine under it, or returns the owner of the lock. */
@@ -47,10 +51,9 @@ export interface MachineSession {
   /** Whether the shell still runs, and so still holds the lock that it has taken. */
   isAlive(): Promise<boolean>;
   observe(): Promise<ObservedMachine>;
-  /** @param told receives the progress of a long operation, such as `41 % of 120 GB` */
-  run(operation: SessionOperation, told?: (progress: string) => void): Promise<void>;
+  run(operation: SessionOperation, onProgress?: ProgressListener): Promise<void>;
   /** Runs the operation and observes the machine without another round trip; null if the observation did not arrive. */
-  runAndObserve(operation: SessionOperation, told?: (progress: string) => void): Promise<ObservedMachine | null>;
+  runAndObserve(operation: SessionOperation, onProgress?: ProgressListener): Promise<ObservedMachine | null>;
   logs(service: ServiceName, lines: number): Promise<string>;
   /** Stores a run's audit record on the machine, which keeps the newest fifty, and ends the session. */
   record(text: string): Promise<void>;
@@ -92,7 +95,7 @@ const OPERATION_SECONDS = 900;
 /**
  * Starts the shell on the machine, without taking the lock.
  * @throws DeployError with the address, from here and from every method: E_CONNECTION_LOST, E_SSH_TIMEOUT, or the cause
- * of a failed operation (session.ts)
+ * of a failed operation (operation-errors.ts)
  */
 export async function openMachineSession(
   connection: SshConnection,
@@ -100,124 +103,172 @@ export async function openMachineSession(
   context: MachineSessionContext,
 ): Promise<MachineSession> {
   const nonce = randomBytes(12).toString('hex');
-  const words = [
+  const { stream, stderr } = await connection.open(sessionCommand(nonce, host, context));
+
+  const channel = new ShellRequestChannel(stream, stderr, nonce, host.address);
+  channel.send({ operationName: 'load', payload: Buffer.from(minifyScript(observeScript)) });
+  const ready = await channel.answer('the session was started', context.cluster.timeouts.query);
+  if (ready.exitCode !== 0) throw operationError(host, 'starting the session', ready.output.toString());
+
+  return new ShellSession(channel, nonce, host, context);
+}
+
+function sessionCommand(nonce: string, host: CompiledHost, context: MachineSessionContext): string {
+  const scriptArguments = [
     nonce,
     host.deploy_dir,
     String(context.idleLimitSeconds ?? silenceSeconds(context.cluster)),
     ...observeScriptArguments(host, context.cachedFacts, context.cluster.timeouts),
   ];
-  const command = [
-    ...(host.ssh.sudo ? ['sudo', '-n'] : []),
-    'sh',
-    '-c',
-    shellQuote(SESSION_SCRIPT),
-    'sh',
-    ...words.map(shellQuote),
-  ].join(' ');
-  const { stream, stderr } = await connection.open(command);
-  const frames = new ShellRequestChannel(stream, stderr, nonce, host.address);
-  frames.send({ operationName: 'load', payload: Buffer.from(minifyScript(observeScript)) });
-  const { query, pull } = context.cluster.timeouts;
-  const ready = await frames.answer('the session was started', query);
-  if (ready.exitCode !== 0) throw operationError(host, 'starting the session', ready.output.toString());
-  const ask = async (request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> => {
-    context.counters.exchanges += 1;
-    context.counters.requestsByOperation[request.operationName] =
-      (context.counters.requestsByOperation[request.operationName] ?? 0) + 1;
-    return frames.ask(request, what, seconds);
-  };
-  const say = (output: Buffer): string => createLogMasker(context.secrets)(output.toString());
-  const parse = (stdout: Buffer, asked: number, code = 0): ObservedMachine =>
-    parseObservedMachine(host, context.cluster, { stdout, stderr: '', exitCode: code }, asked, context.cachedFacts);
-  const observe = async (): Promise<ObservedMachine> => {
-    const asked = Date.now();
-    const { exitCode, output } = await ask({ operationName: 'observe' }, 'it was being checked', query);
-    return parse(output, asked, exitCode);
-  };
-  const begin = async (
-    request: SessionRequest,
-    operation: SessionOperation,
-    told: (progress: string) => void = () => undefined,
-  ): Promise<void> => {
-    const title = operationText(operation);
-    const limit = operation.kind === 'pull' ? pull + 60 : OPERATION_SECONDS + gracefulExitSeconds(operation);
-    const more =
-      operation.kind === 'runCommand' || isDataMoveOperation(operation) ? PRE_REBOOT_COMMAND_TIMEOUT_SECONDS : 0;
-    const { exitCode, output } = await ask(request, `it was busy with ${title}`, limit + more);
-    const [, percent, size] = /^more (\d+) (\d+)$/m.exec(isDataMoveOperation(operation) ? output.toString() : '') ?? [];
-    if (exitCode === 0 && percent !== undefined) {
-      told(`${percent} % of ${size} GB`);
-      return begin(request, operation, told);
-    }
-    if (exitCode === 0) return;
-    if (operation.kind === 'runCommand') throw preRebootCommandError(host, exitCode, say(output));
-    throw (operation.kind === 'pull' ? pullError : operationError)(host, title, say(output));
-  };
-  return {
-    lock: async () => {
-      const asked = Date.now();
-      const owner: LockOwner = { ...context.lockOwner, since: new Date(asked).toISOString() };
-      const { exitCode, output } = await ask(
-        { operationName: 'lock', args: { owner: JSON.stringify(owner) } },
-        'the lock was taken',
-        query,
-      );
-      if (exitCode === 0) return { locked: true, machine: parse(output, asked) };
-      if (exitCode === 75) return { locked: false, owner: ownerOf(output.toString()) };
-      throw operationError(host, 'lock', say(output));
-    },
-    isAlive: () => frames.isAlive(query),
-    observe,
-    run: async (operation, told) => {
-      await begin(await sessionRequestFor(operation, host, context), operation, told);
-    },
-    runAndObserve: async (operation, told) => {
-      const done = begin(await sessionRequestFor(operation, host, context), operation, told);
-      // Wait for a move of data folders to finish before observing the machine. A move takes many requests, and the
-      // observation would otherwise run between two of them.
-      if (isDataMoveOperation(operation)) await done;
-      const seen = observe().catch(() => null);
-      await done;
-      return seen;
-    },
-    logs: async (service, lines) => {
-      const { output } = await ask({ operationName: 'logs', args: { service, lines } }, 'logs were read', query);
-      return say(output);
-    },
-    record: async text => {
-      const payload = Buffer.from(text);
-      const kept = ask({ operationName: 'record', args: { suffix: nonce }, payload }, 'the record was kept', query);
-      frames.release();
-      const { exitCode, output } = await kept;
-      if (exitCode !== 0) throw operationError(host, 'record', say(output));
-    },
-    writeOpenRuns: text => frames.send({ operationName: 'openRuns', payload: Buffer.from(text) }),
-    markDeploy: async () => {
-      const request = { operationName: 'markDeploy', args: { marker: deployMarkerText(context) } };
-      const { exitCode, output } = await ask(request, 'the commit was recorded', query);
-      if (exitCode !== 0) throw operationError(host, 'recording the commit', say(output));
-    },
-    writeBackups: async text => {
-      const { exitCode, output } = await ask(
-        { operationName: 'writeBackups', args: { text: text.trimEnd() } },
-        'the backup metrics were written',
-        query,
-      );
-      if (exitCode !== 0) throw operationError(host, 'writeBackups', say(output));
-    },
-    writeRestores: async text => {
-      const request = { operationName: 'writeRestores', payload: Buffer.from(text) };
-      const { exitCode, output } = await ask(request, 'the restore was recorded', query);
-      if (exitCode !== 0) throw operationError(host, 'recording the restore', say(output));
-    },
-    close: () => frames.close(),
-  };
+
+  const sudo = host.ssh.sudo ? ['sudo', '-n'] : [];
+  return [...sudo, 'sh', '-c', shellQuote(SESSION_SCRIPT), 'sh', ...scriptArguments.map(shellQuote)].join(' ');
 }
 
-function ownerOf(text: string): LockOwner | null {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
+/** The exit code with which session.sh says that another run holds the lock. */
+const LOCK_IS_TAKEN = 75;
+
+class ShellSession implements MachineSession {
+  readonly #channel: ShellRequestChannel;
+  readonly #nonce: string;
+  readonly #host: CompiledHost;
+  readonly #context: MachineSessionContext;
+
+  constructor(channel: ShellRequestChannel, nonce: string, host: CompiledHost, context: MachineSessionContext) {
+    this.#channel = channel;
+    this.#nonce = nonce;
+    this.#host = host;
+    this.#context = context;
   }
+
+  async lock(): ReturnType<MachineSession['lock']> {
+    const askedAtMs = Date.now();
+    const owner: LockOwner = { ...this.#context.lockOwner, since: new Date(askedAtMs).toISOString() };
+    const request = { operationName: 'lock', args: { owner: JSON.stringify(owner) } };
+    const response = await this.#ask(request, 'the lock was taken');
+
+    const { exitCode, output } = response;
+    if (exitCode === 0) return { locked: true, machine: this.#parseMachine(response, askedAtMs) };
+    if (exitCode === LOCK_IS_TAKEN) return { locked: false, owner: parseJsonOrNull<LockOwner>(output.toString()) };
+    throw operationError(this.#host, 'lock', this.#maskedText(output));
+  }
+
+  isAlive(): Promise<boolean> {
+    return this.#channel.isAlive(this.#context.cluster.timeouts.query);
+  }
+
+  async observe(): Promise<ObservedMachine> {
+    const askedAtMs = Date.now();
+    const response = await this.#ask({ operationName: 'observe' }, 'it was being checked');
+    return this.#parseMachine(response, askedAtMs);
+  }
+
+  async run(operation: SessionOperation, onProgress?: ProgressListener): Promise<void> {
+    const request = await sessionRequestFor(operation, this.#host, this.#context);
+    await this.#runToEnd(request, operation, onProgress);
+  }
+
+  async runAndObserve(operation: SessionOperation, onProgress?: ProgressListener): Promise<ObservedMachine | null> {
+    const request = await sessionRequestFor(operation, this.#host, this.#context);
+    const done = this.#runToEnd(request, operation, onProgress);
+
+    // Wait for a move of data folders to finish before observing the machine. A move takes many requests, and the
+    // observation would otherwise run between two of them.
+    if (isDataMoveOperation(operation)) await done;
+    const machine = this.observe().catch(() => null);
+
+    await done;
+    return machine;
+  }
+
+  async logs(service: ServiceName, lines: number): Promise<string> {
+    const { output } = await this.#ask({ operationName: 'logs', args: { service, lines } }, 'logs were read');
+    return this.#maskedText(output);
+  }
+
+  async record(text: string): Promise<void> {
+    const request = { operationName: 'record', args: { suffix: this.#nonce }, payload: Buffer.from(text) };
+    const response = this.#ask(request, 'the record was kept');
+    this.#channel.release();
+    this.#assertSuccess(await response, 'record');
+  }
+
+  writeOpenRuns(text: string): void {
+    this.#channel.send({ operationName: 'openRuns', payload: Buffer.from(text) });
+  }
+
+  async markDeploy(): Promise<void> {
+    const request = { operationName: 'markDeploy', args: { marker: deployMarkerText(this.#context) } };
+    this.#assertSuccess(await this.#ask(request, 'the commit was recorded'), 'recording the commit');
+  }
+
+  async writeBackups(text: string): Promise<void> {
+    const request = { operationName: 'writeBackups', args: { text: text.trimEnd() } };
+    this.#assertSuccess(await this.#ask(request, 'the backup metrics were written'), 'writeBackups');
+  }
+
+  async writeRestores(text: string): Promise<void> {
+    const request = { operationName: 'writeRestores', payload: Buffer.from(text) };
+    this.#assertSuccess(await this.#ask(request, 'the restore was recorded'), 'recording the restore');
+  }
+
+  close(): Promise<void> {
+    return this.#channel.close();
+  }
+
+  /** Sends the request of an operation, and sends it again for as long as a data move answers `more`. */
+  async #runToEnd(request: SessionRequest, operation: SessionOperation, onProgress?: ProgressListener): Promise<void> {
+    const title = operationText(operation);
+    const limitSeconds = operationLimitSeconds(operation, this.#context.cluster);
+
+    for (;;) {
+      const { exitCode, output } = await this.#ask(request, `it was busy with ${title}`, limitSeconds);
+      if (exitCode !== 0) {
+        const text = this.#maskedText(output);
+        if (operation.kind === 'runCommand') throw preRebootCommandError(this.#host, exitCode, text);
+        if (operation.kind === 'pull') throw pullError(this.#host, title, text);
+        throw operationError(this.#host, title, text);
+      }
+
+      const progress = isDataMoveOperation(operation) ? /^more (\d+) (\d+)$/m.exec(output.toString()) : null;
+      if (progress === null) return;
+
+      const [, percent, gigabytes] = progress;
+      onProgress?.(`${percent} % of ${gigabytes} GB`);
+    }
+  }
+
+  /** @param description completes an error such as "The connection was lost while …" */
+  async #ask(
+    request: SessionRequest,
+    description: string,
+    limitSeconds = this.#context.cluster.timeouts.query,
+  ): Promise<SessionResponse> {
+    const { counters } = this.#context;
+    const { operationName } = request;
+    counters.exchanges += 1;
+    counters.requestsByOperation[operationName] = (counters.requestsByOperation[operationName] ?? 0) + 1;
+
+    return this.#channel.ask(request, description, limitSeconds);
+  }
+
+  #assertSuccess({ exitCode, output }: SessionResponse, step: string): void {
+    if (exitCode !== 0) throw operationError(this.#host, step, this.#maskedText(output));
+  }
+
+  #parseMachine({ exitCode, output }: SessionResponse, askedAtMs: number): ObservedMachine {
+    const { cluster, cachedFacts } = this.#context;
+    return parseObservedMachine(this.#host, cluster, { stdout: output, stderr: '', exitCode }, askedAtMs, cachedFacts);
+  }
+
+  #maskedText(output: Buffer): string {
+    return createLogMasker(this.#context.secrets)(output.toString());
+  }
+}
+
+function operationLimitSeconds(operation: SessionOperation, { timeouts }: MachineSessionContext['cluster']): number {
+  if (operation.kind === 'pull') return timeouts.pull + 60;
+
+  const mayTakeLong = operation.kind === 'runCommand' || isDataMoveOperation(operation);
+  return OPERATION_SECONDS + gracefulExitSeconds(operation) + (mayTakeLong ? PRE_REBOOT_COMMAND_TIMEOUT_SECONDS : 0);
 }

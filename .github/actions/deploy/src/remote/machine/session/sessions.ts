@@ -68,11 +68,13 @@ export class MachineSessions {
   /** Returns the error of a run that has locked the cluster and lost it since; null for every other run. */
   async lostLocksError(): Promise<DeployError | null> {
     if (this.#clusterLock === null) return null;
+
     const { feAddresses, needed } = this.#clusterLock;
     const taken = feAddresses.filter(address => this.#openSessions.has(address) || this.#rebooting.has(address));
     const held = await Promise.all(taken.map(address => this.#holdsLock(address)));
-    const lost = taken.filter((_, at) => !held[at]);
-    return taken.length - lost.length >= needed ? null : locksLost(lost);
+    const lost = taken.filter((_, index) => !held[index]);
+
+    return taken.length - lost.length >= needed ? null : locksLostError(lost);
   }
 
   async #holdsLock(address: string): Promise<boolean> {
@@ -99,8 +101,9 @@ export class MachineSessions {
 
   /** Opens a session on a machine that was reached, or returns the one that is open. */
   async open(host: CompiledHost): Promise<MachineSession> {
-    const there = this.#openSessions.get(host.address);
-    if (there !== undefined) return there.session;
+    const open = this.#openSessions.get(host.address);
+    if (open !== undefined) return open.session;
+
     const session = await this.#newSession(host);
     this.#openSessions.set(host.address, { host, session });
     return session;
@@ -115,24 +118,27 @@ export class MachineSessions {
 
   /** Releases the lock of a machine and ends its session. */
   async release(address: string): Promise<void> {
-    const there = this.#openSessions.get(address);
+    const open = this.#openSessions.get(address);
     this.#openSessions.delete(address);
-    await there?.session.close();
+    await open?.session.close();
   }
 
   /** Observes a machine again; null if it has no session. */
   async observe(address: string): Promise<KnownOrUnknown<ObservedMachine> | null> {
-    const there = this.#openSessions.get(address);
-    if (there === undefined) return null;
-    const after = this.#lastOperationByAddress.get(address);
+    const open = this.#openSessions.get(address);
+    if (open === undefined) return null;
+
+    const lastOperation = this.#lastOperationByAddress.get(address);
     this.#lastOperationByAddress.delete(address);
-    if (after?.machine != null && performance.now() - after.observedAtMs < FRESH_MS) return knownValue(after.machine);
+    const isFresh = lastOperation !== undefined && performance.now() - lastOperation.observedAtMs < FRESH_MS;
+    if (isFresh && lastOperation.machine !== null) return knownValue(lastOperation.machine);
+
     try {
-      return knownValue(await there.session.observe());
+      return knownValue(await open.session.observe());
     } catch (error) {
       // If only the shell has ended, the machine can still be read without its lock.
       const hasEnded = error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
-      return hasEnded ? this.#connections.observe(there.host) : this.#connections.failed(address, error);
+      return hasEnded ? this.#connections.observe(open.host) : this.#connections.failed(address, error);
     }
   }
 
@@ -140,26 +146,35 @@ export class MachineSessions {
    * Runs one operation. If `then` is `observe`, also observes the machine in the same round trip.
    * @throws DeployError
    */
-  async run(operation: SessionOperation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
+  async run(
+    operation: SessionOperation,
+    then: 'more' | 'observe',
+    onProgress?: (progress: string) => void,
+  ): Promise<void> {
     const { host: address } = operation;
-    const there = this.#openSessions.get(address);
-    if (there === undefined) throw notLocked(address);
-    const { host, session } = there;
+    const open = this.#openSessions.get(address);
+    if (open === undefined) throw notLockedError(address);
+    const { host, session } = open;
+
     await this.confirmLocks();
-    if (operation.kind === 'pull' && this.#context.cluster.images_over_ssh)
+    if (operation.kind === 'pull' && this.#context.cluster.images_over_ssh) {
       await this.#sendImage(operation.image, host);
+    }
     if (operation.kind === 'reboot') {
       this.#rebooting.add(address);
       return this.#reboot(operation, host, session).finally(() => this.#rebooting.delete(address));
     }
+
     this.#lastOperationByAddress.set(address, { operation, machine: null, observedAtMs: 0 });
-    const running = async () =>
-      then === 'observe' ? session.runAndObserve(operation, told) : session.run(operation, told);
-    const machine =
-      (await (operation.kind === 'stage' ? this.#connections.parallelismLimit.run(running) : running())) ?? null;
+    const send = async () =>
+      then === 'observe' ? session.runAndObserve(operation, onProgress) : session.run(operation, onProgress);
+    const isUpload = operation.kind === 'stage';
+    const machine = (await (isUpload ? this.#connections.parallelismLimit.run(send) : send())) ?? null;
+
     // If another operation has begun meanwhile, this observation is out of date.
-    if (this.#lastOperationByAddress.get(address)?.operation === operation)
+    if (this.#lastOperationByAddress.get(address)?.operation === operation) {
       this.#lastOperationByAddress.set(address, { operation, machine, observedAtMs: performance.now() });
+    }
   }
 
   /** Sends the image over SSH, so that the pull that follows finds it on the machine. */
@@ -178,21 +193,24 @@ export class MachineSessions {
       const isLost = error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
       if (!isLost) throw error;
     }
+
     await this.release(address);
-    const end = performance.now() + REBOOT_MS;
+    const deadline = performance.now() + REBOOT_MS;
     for (;;) {
       // Drop the connection from before the reboot, so that `observe` logs in again.
       this.#connections.disconnect(address);
-      const seen = await this.#connections.observe(host);
-      if (seen.known && seen.value.reboot_phase !== 'due' && seen.value.docker.known) break;
-      if (performance.now() > end || this.#context.signal.aborted) throw notBack(address, seen);
+      const machine = await this.#connections.observe(host);
+      if (machine.known && machine.value.reboot_phase !== 'due' && machine.value.docker.known) break;
+      if (performance.now() > deadline || this.#context.signal.aborted) throw notBackError(address, machine);
       await sleep(REBOOT_POLL_MS);
     }
+
     this.#connections.errorsByAddress.delete(address);
     const { locked } = await (await this.open(host)).lock();
     if (locked) return;
+
     await this.release(address);
-    throw lockTaken(address);
+    throw lockTakenError(address);
   }
 
   /** Returns the last log lines of a container; '' if there are none. */
@@ -209,13 +227,15 @@ export class MachineSessions {
       if (!addresses.has(address)) return [];
       return (await nullOnDeployError(this.#recordOn(host, text))) === true ? [] : [address];
     });
+
     return (await Promise.all(written)).flat();
   }
 
   /** If the shell has ended, takes the lock again for the record alone. @returns false if another run has the lock */
   async #recordOn(host: CompiledHost, text: string): Promise<boolean> {
-    const held = await this.open(host);
-    if (await held.isAlive()) return held.record(text).then(() => true);
+    const openSession = await this.open(host);
+    if (await openSession.isAlive()) return openSession.record(text).then(() => true);
+
     const session = await this.#newSession(host);
     try {
       const { locked } = await session.lock();
@@ -232,7 +252,7 @@ export class MachineSessions {
   }
 }
 
-const notLocked = (address: string): DeployError =>
+const notLockedError = (address: string): DeployError =>
   new DeployError({
     code: 'E_NOT_LOCKED',
     host: address,
@@ -240,22 +260,22 @@ const notLocked = (address: string): DeployError =>
     hint: 'Deploy again.',
   });
 
-const locksLost = (addresses: readonly string[]): DeployError =>
+const locksLostError = (addresses: readonly string[]): DeployError =>
   new DeployError({
     code: 'E_LOCK_LOST',
     message: `This run has lost its ${addresses.length === 0 ? 'locks' : `lock on ${addresses.join(', ')}`}, so it changes nothing more: another run may have changed the cluster meanwhile.`,
     hint: `A lock ends with its SSH connection, and when this computer sleeps. See in ${quoteCommand('history')} who has deployed since, pull their commits, and run this again.`,
   });
 
-const notBack = (address: string, seen: KnownOrUnknown<ObservedMachine>): DeployError =>
+const notBackError = (address: string, machine: KnownOrUnknown<ObservedMachine>): DeployError =>
   new DeployError({
     code: 'E_NOT_BACK',
     host: address,
-    message: `${address} has not come back from its reboot: ${seen.known ? 'it has not rebooted yet, or Docker has not started' : seen.reason}.`,
+    message: `${address} has not come back from its reboot: ${machine.known ? 'it has not rebooted yet, or Docker has not started' : machine.reason}.`,
     hint: 'Look at its console. When it is up, run this again: it continues with the remaining machines.',
   });
 
-const lockTaken = (address: string): DeployError =>
+const lockTakenError = (address: string): DeployError =>
   new DeployError({
     code: 'E_LOCKED',
     host: address,

@@ -24,13 +24,16 @@ export function parseEditedFiles(
 ): Pick<ObservedMachine, 'edited_files'> {
   const times = new Map(splitIntoLineGroups(written, 2).map(([path = '', seconds]) => [path, Number(seconds) * 1000]));
   const newestFirst = [...times].sort(([, a], [, b]) => b - a).map(([path]) => path);
+
   const files = containers.flatMap(({ service, digest, started_at, is_adopted }) => {
     if (is_adopted === true) return [];
+
     const upload = newestFirst.find(folder => uploaded.get(`${folder}/.env`)?.includes(digest));
-    const state = `state/${service === 'starrocks-cn' ? 'be-cn' : service.replace('starrocks-', '')}`;
+    const stateFolder = `state/${service === 'starrocks-cn' ? 'be-cn' : service.replace('starrocks-', '')}`;
     const paths = { conf: confPath(host, service), env: `${service}.env` };
+
     return Object.entries(paths).flatMap(([extension, path]): EditedFile[] => {
-      const copy = `${state}/started.${extension}`;
+      const copy = `${stateFolder}/started.${extension}`;
       // After a rollback of this program, a start script leaves the copy of an earlier start in place.
       const isOfThisStart = (times.get(copy) ?? 0) > Date.parse(started_at) - START_DELAY_MS;
       // Without a copy of this start, only the file's time tells whether the node has read it.
@@ -46,5 +49,6 @@ export function parseEditedFiles(
       ];
     });
   });
+
   return files.length === 0 ? {} : { edited_files: files };
 }

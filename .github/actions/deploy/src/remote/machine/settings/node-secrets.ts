@@ -17,7 +17,7 @@ const REPLACED = 'STARROCKS_HA_REPLACED_1';
 /** The lines of a node's file, by name. */
 export type SecretsFile = ReadonlyMap<string, string>;
 
-/** One entry of a node's `fe_secrets` or `be_secrets`. */
+/** An entry of a node's `fe_secrets` or `be_secrets`. */
 interface DeclaredSecret {
   /** `address/service` */
   readonly node: string;
@@ -53,6 +53,7 @@ export async function readSecretsFiles(
   const fileOf = (service: ServiceName): SecretsFile => {
     const [, encoded] = new RegExp(`^secrets ${service} (\\S*)$`, 'm').exec(stdout) ?? [];
     if (exitCode !== 0 || encoded === undefined) throw unreadError(host);
+
     const lines = Buffer.from(encoded, 'base64')
       .toString()
       .matchAll(/(\w+)=([^\n]*)/g);
@@ -123,7 +124,7 @@ export class NodeSecrets {
     const variablesOf = (isMeant: (secret: DeclaredSecret) => boolean): string[] =>
       [...new Set(starting.filter(isMeant).map(({ variable }) => variable))].sort();
     const hasValue = (secret: DeclaredSecret): boolean =>
-      this.#ofSameVariable(secret).some(other => this.#storedValue(other) !== undefined);
+      this.#ofSameVariable(secret).some(peer => this.#storedValue(peer) !== undefined);
 
     return {
       changed: variablesOf(secret => secret.variable in this.#given && this.#replacesValue(secret)),
@@ -138,7 +139,7 @@ export class NodeSecrets {
   }
 
   #ofSameVariable({ variable }: DeclaredSecret): DeclaredSecret[] {
-    return this.#declared.filter(other => other.variable === variable);
+    return this.#declared.filter(peer => peer.variable === variable);
   }
 
   #storedValue({ node, name }: DeclaredSecret): string | undefined {
@@ -153,8 +154,8 @@ export class NodeSecrets {
   /** Finds a node on which this value has been replaced. A node that is new learns that only from the others. */
   #holderOfNewerValue(secret: DeclaredSecret, value: string): DeclaredSecret | undefined {
     return this.#ofSameVariable(secret).find(
-      other =>
-        this.#storedValue(other) !== undefined && this.#replacedValues(other).some(entry => standsFor(entry, value)),
+      peer =>
+        this.#storedValue(peer) !== undefined && this.#replacedValues(peer).some(entry => standsFor(entry, value)),
     );
   }
 
@@ -169,7 +170,7 @@ export class NodeSecrets {
   /** A new node replaces the value of the others if none of them has its value yet. */
   #replacesValue(secret: DeclaredSecret): boolean {
     const predecessors = this.#storedValue(secret) === undefined ? this.#ofSameVariable(secret) : [secret];
-    const values = predecessors.flatMap(other => this.#storedValue(other) ?? []);
+    const values = predecessors.flatMap(peer => this.#storedValue(peer) ?? []);
     return values.length > 0 && !values.includes(this.#chosenValue(secret));
   }
 
@@ -183,14 +184,16 @@ export class NodeSecrets {
 
   #chosenValue(secret: DeclaredSecret): string {
     const given = this.#given[secret.variable];
-    const outdated = this.#secretsOf(secret.node).find(other => this.#isOutdated(other));
+    const outdated = this.#secretsOf(secret.node).find(sibling => this.#isOutdated(sibling));
     if (outdated === undefined) return given ?? this.#storedValue(secret) ?? '';
 
     // A new node takes its whole set from one other node, because the nodes may be in the middle of a change.
     const holder = this.#holderOfNewerValue(outdated, this.#given[outdated.variable] ?? '');
     const ofHolder = this.#ofSameVariable(secret).find(({ node }) => node === holder?.node);
-    const source = [secret, ofHolder, this.#holderOfNewerValue(secret, given ?? '')].flatMap(one => one ?? []);
-    return source.map(one => this.#storedValue(one)).find(value => value !== undefined) ?? given ?? '';
+    const sources = [secret, ofHolder, this.#holderOfNewerValue(secret, given ?? '')].filter(
+      source => source !== undefined,
+    );
+    return sources.map(source => this.#storedValue(source)).find(value => value !== undefined) ?? given ?? '';
   }
 
   /** Returns the list of replaced values for a node's new file. */
@@ -202,13 +205,13 @@ export class NodeSecrets {
     // A new node takes over the list of another, so that the list outlives the machines. If no other node has its value
     // yet, it replaces theirs.
     const predecessors = stored === undefined ? this.#ofSameVariable(secret) : [secret];
-    const alike = predecessors.find(other => this.#storedValue(other) === chosen);
+    const alike = predecessors.find(peer => this.#storedValue(peer) === chosen);
     if (alike !== undefined) return this.#replacedValues(alike);
 
-    const replacedNow = new Set(predecessors.flatMap(other => this.#storedValue(other) ?? []));
+    const replacedNow = new Set(predecessors.flatMap(peer => this.#storedValue(peer) ?? []));
     const entries = [
       ...[...replacedNow].map(value => `${secret.variable}:${this.#salt}:${slowHash(value, this.#salt)}`),
-      ...predecessors.flatMap(other => this.#replacedValues(other)).filter(entry => !standsFor(entry, chosen)),
+      ...predecessors.flatMap(peer => this.#replacedValues(peer)).filter(entry => !standsFor(entry, chosen)),
     ];
     return [...new Set(entries)].slice(0, REMEMBERED_SECRETS);
   }
