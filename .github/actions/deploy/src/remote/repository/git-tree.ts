@@ -24,6 +24,18 @@ export function readTextsOfTree(clone: string, tree: string): Map<string, string
   return new Map(files.map(({ id, path }) => [path, textsById.get(id) ?? '']));
 }
 
+/**
+ * Returns the bytes of a file in a commit; null if git cannot read it.
+ * @param path relative to the clone
+ */
+export function readBytesAtCommit(clone: string, commit: string, path: string): Buffer | null {
+  try {
+    return git(clone, ['cat-file', 'blob', `${commit}:./${path}`]);
+  } catch {
+    return null;
+  }
+}
+
 /** For each id, git prints the line `ID blob SIZE`, the bytes, and a line break. */
 function readBlobs(clone: string, ids: ReadonlySet<string>): Map<string, string> {
   const output = git(clone, ['cat-file', '--batch'], [...ids].map(id => `${id}\n`).join(''));
@@ -42,6 +54,7 @@ function readBlobs(clone: string, ids: ReadonlySet<string>): Map<string, string>
   return textsById;
 }
 
+/** Runs git and returns its output as bytes, which `runProgram` would decode. */
 function git(clone: string, words: readonly string[], input = ''): Buffer {
   const { status, stdout, stderr, error } = spawnSync('git', words, { cwd: clone, input, maxBuffer: 2 ** 30 });
   if (status !== 0) throw new Error(String(stderr ?? '').trim() || (error?.message ?? `git ${words[0]} has failed`));

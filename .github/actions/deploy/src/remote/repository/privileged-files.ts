@@ -1,11 +1,11 @@
 /** Privileged files run with a secret, or decide who gets one. A change of them needs the review of an operator. */
-import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { currentRepositoryRoot, isClusterFile } from '#compiler/command/find-clusters.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
+import { readBytesAtCommit } from './git-tree.ts';
 
 /** In the order in which GitHub looks for them. It reads only the first that exists. */
 export const CODE_OWNERS_FILES = ['.github/CODEOWNERS', 'CODEOWNERS', 'docs/CODEOWNERS'] as const;
@@ -74,8 +74,6 @@ async function listPrivilegedFiles(command: readonly string[]): Promise<string[]
  * @param commit null for the file on the disk
  */
 export async function readFromTop(path: string, commit: string | null): Promise<Buffer | null> {
-  const cwd = currentRepositoryRoot();
-  if (commit === null) return readFile(join(cwd, path)).catch(() => null);
-  const { status, stdout } = spawnSync('git', ['cat-file', 'blob', `${commit}:./${path}`], { cwd, maxBuffer: 2 ** 28 });
-  return status === 0 ? stdout : null;
+  const top = currentRepositoryRoot();
+  return commit === null ? readFile(join(top, path)).catch(() => null) : readBytesAtCommit(top, commit, path);
 }
