@@ -127,7 +127,7 @@ export class NodeSecrets {
       this.#ofSameVariable(secret).some(peer => this.#storedValue(peer) !== undefined);
 
     return {
-      changed: variablesOf(secret => secret.variable in this.#given && this.#replacesValue(secret)),
+      changed: variablesOf(secret => secret.variable in this.#given && this.#valuesReplacedAtStart(secret).length > 0),
       outdated: variablesOf(secret => this.#isOutdated(secret)),
       fresh: variablesOf(secret => this.#isFresh(secret)),
       unknown: variablesOf(secret => hasValue(secret) && this.#given[secret.variable] === undefined),
@@ -167,19 +167,22 @@ export class NodeSecrets {
     return this.#holderOfNewerValue(secret, given) !== undefined;
   }
 
-  /** A new node replaces the value of the others if none of them has its value yet. */
-  #replacesValue(secret: DeclaredSecret): boolean {
-    const predecessors = this.#storedValue(secret) === undefined ? this.#ofSameVariable(secret) : [secret];
-    const values = predecessors.flatMap(peer => this.#storedValue(peer) ?? []);
-    return values.length > 0 && !values.includes(this.#chosenValue(secret));
+  /** Returns the secrets whose stored values this one follows: its own, or for a new node those of all nodes. */
+  #predecessorsOf(secret: DeclaredSecret): DeclaredSecret[] {
+    return this.#storedValue(secret) === undefined ? this.#ofSameVariable(secret) : [secret];
+  }
+
+  /** Returns the values that the node's start replaces; [] if a predecessor already has the chosen value. */
+  #valuesReplacedAtStart(secret: DeclaredSecret): string[] {
+    const values = new Set(this.#predecessorsOf(secret).flatMap(peer => this.#storedValue(peer) ?? []));
+    return values.size === 0 || values.has(this.#chosenValue(secret)) ? [] : [...values];
   }
 
   #isFresh(secret: DeclaredSecret): boolean {
     const given = this.#given[secret.variable];
     if (given === undefined || this.#isOutdated(secret)) return false;
 
-    const witnesses = this.#storedValue(secret) === undefined ? this.#ofSameVariable(secret) : [secret];
-    return witnesses.every(witness => this.#storedValue(witness) !== given);
+    return this.#predecessorsOf(secret).every(peer => this.#storedValue(peer) !== given);
   }
 
   #chosenValue(secret: DeclaredSecret): string {
@@ -198,19 +201,18 @@ export class NodeSecrets {
 
   /** Returns the list of replaced values for a node's new file. */
   #replacedAfterStart(secret: DeclaredSecret): string[] {
-    const stored = this.#storedValue(secret);
     const chosen = this.#chosenValue(secret);
-    if (stored === chosen) return this.#replacedValues(secret);
+    const predecessors = this.#predecessorsOf(secret);
 
-    // A new node takes over the list of another, so that the list outlives the machines. If no other node has its value
-    // yet, it replaces theirs.
-    const predecessors = stored === undefined ? this.#ofSameVariable(secret) : [secret];
+    // A node that keeps its value keeps its list. A new node takes over the list of another, so that the list outlives
+    // the machines. If no other node has its value yet, it replaces theirs.
     const alike = predecessors.find(peer => this.#storedValue(peer) === chosen);
     if (alike !== undefined) return this.#replacedValues(alike);
 
-    const replacedNow = new Set(predecessors.flatMap(peer => this.#storedValue(peer) ?? []));
     const entries = [
-      ...[...replacedNow].map(value => `${secret.variable}:${this.#salt}:${slowHash(value, this.#salt)}`),
+      ...this.#valuesReplacedAtStart(secret).map(
+        value => `${secret.variable}:${this.#salt}:${slowHash(value, this.#salt)}`,
+      ),
       ...predecessors.flatMap(peer => this.#replacedValues(peer)).filter(entry => !standsFor(entry, chosen)),
     ];
     return [...new Set(entries)].slice(0, REMEMBERED_SECRETS);
