@@ -193,7 +193,7 @@ export interface PlannerInput {
   readonly progress: RunProgress;
 }
 
-/** One declared FE or BE, with all that is known of it. */
+/** A declared FE or BE, with all that is known of it. */
 export interface ClusterNode extends ObservedNode {
   readonly state: NodeState;
   readonly isSelectedForRun: boolean;

@@ -20,7 +20,7 @@ import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './nodes
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import { nodeKey } from './world.ts';
 
-/** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
+/** A kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
 interface MachineOperationKind<Fields> {
   /** Names the operation in error messages, such as `starting` in "in the middle of starting starrocks-be". */
   readonly nameInErrors: string;

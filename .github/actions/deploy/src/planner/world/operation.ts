@@ -21,7 +21,7 @@ import { forgetDriftOfStoppedNodes } from './settings/setting-drift.ts';
 import { type BlacklistStatement, type SqlStatement, sqlStatementDefinition } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
-/** One action of a run: an operation on a machine (machine-operations.ts), or an SQL statement (sql-operations.ts). */
+/** An action of a run: an operation on a machine (machine-operations.ts), or an SQL statement (sql-operations.ts). */
 export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: SqlStatement };
 
 /** Statements that name a node, and nothing else. */

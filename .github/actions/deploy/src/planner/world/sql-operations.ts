@@ -20,7 +20,7 @@ import { withWriterOfNewImage } from './releases/simulated-writers.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { BlacklistEntry, World } from './world.ts';
 
-/** One kind of statement. `Fields` are its properties besides `kind`. */
+/** A kind of statement. `Fields` are its properties besides `kind`. */
 interface StatementKind<Fields> {
   /** Names the statement in error messages, such as `adding the BE` in "in the middle of adding the BE 10.0.0.3". */
   readonly nameInErrors: string;

@@ -74,7 +74,7 @@ export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set(['restart', 'mov
 
 export const LOAD_ACTIONS: ReadonlySet<StepAction> = new Set(['watch', 'pause', 'unpause', 'unwatch']);
 
-/** One task on one machine or in the cluster. Its operations run in order. Steps that run in parallel form a wave. */
+/** A task on one machine or in the cluster. Its operations run in order. Steps that run in parallel form a wave. */
 export interface Step {
   readonly action: StepAction;
   readonly host: string | null;

@@ -268,7 +268,7 @@ const asShown = (values: SetVariablesStatement['valuesByName']): Record<string, 
     Object.entries(values).map(([name, value]) => [name, { value: value ?? '', isDefault: value === null }]),
   );
 
-/** One reconciler for each part of cluster.yaml that is applied with SQL. The key is the action of its plan steps. */
+/** The reconciler for each part of cluster.yaml that is applied with SQL. The key is the action of its plan steps. */
 export const SQL_RECONCILERS_BY_ACTION = {
   password: rootPasswordReconciler,
   volume: storageVolumeReconciler,

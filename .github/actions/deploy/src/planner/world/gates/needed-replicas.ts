@@ -8,7 +8,7 @@ import { countTabletsIn, replicasToKeepUp, type TabletGroup, tablesOfGroups } fr
 
 /** Why the tablets do not let BEs stop. */
 export interface ReplicaObstacle {
-  /** One clause. */
+  /** A single clause. */
   readonly reason: string;
   /** A wait may end `unread` and `unhealthy`. With `placement`, healthy tablets have too many replicas on these BEs. */
   readonly kind: 'unread' | 'unhealthy' | 'placement';

@@ -74,7 +74,7 @@ type DataState =
   /** The machine is unseen. */
   | 'unknown';
 
-/** One declared FE or BE, with all that was observed of it. */
+/** A declared FE or BE, with all that was observed of it. */
 export interface ObservedNode {
   readonly key: string;
   readonly host: CompiledHost;

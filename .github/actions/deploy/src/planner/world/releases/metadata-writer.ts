@@ -96,7 +96,7 @@ export function whyReleaseCannotLoadMetadata(view: ClusterView, reader: string):
 
 /** An FE whose own release cannot load the metadata. It may run on for a while, with the metadata in its memory. */
 export interface StrandedFrontend extends Pick<UnloadableMetadata, 'writer' | 'why'> {
-  /** One sentence. */
+  /** A whole sentence. */
   readonly message: string;
   readonly advice: Advice;
 }

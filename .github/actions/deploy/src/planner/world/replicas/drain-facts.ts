@@ -14,7 +14,7 @@ export interface OpenTransaction {
 
 export type TableInDatabase = Pick<TableReplication, 'database' | 'table'>;
 
-/** One reason why tablets stay on a BE that drains. */
+/** A reason why tablets stay on a BE that drains. */
 export type DrainHold =
   /** StarRocks deletes a copied replica only after all older transactions of its table. The oldest comes first. */
   | { readonly kind: 'transactions'; readonly transactions: readonly [OpenTransaction, ...OpenTransaction[]] }

@@ -68,7 +68,7 @@ export interface DriftGroup extends SettingDrift {
   readonly nodes: readonly ClusterNode[];
   /** Names the nodes for a message: `the FE on 10.0.0.1`, or `30 BEs (10.0.0.1, 10.0.0.2, 10.0.0.3 and 27 more)`. */
   readonly nodesText: string;
-  /** One sentence with the line of cluster.yaml that would keep the value. */
+  /** A sentence with the line of cluster.yaml that would keep the value. */
   readonly howToKeepValue: string;
 }
 
