@@ -44,23 +44,24 @@ export interface ClusterAssessment {
  * Assesses the health of a running cluster from what StarRocks reports.
  * @param machines the facts read from each machine over SSH; empty if SSH was not used
  */
-export function assessCluster(seen: ClusterSurvey, machines: InventoryByAddress = {}): ClusterAssessment {
-  const facts = assessmentFactsOfSurvey(seen, machines);
+export function assessCluster(survey: ClusterSurvey, machines: InventoryByAddress = {}): ClusterAssessment {
+  const facts = assessmentFactsOfSurvey(survey, machines);
   const { machines: machineStates, ...assessment } = assessFacts('The cluster', facts);
-  const releases = [...hostsByRelease(seen).keys()].sort(compareReleases);
+  const releases = [...hostsByRelease(survey).keys()].sort(compareReleases);
   const [oldest] = releases;
-  const findings = sortFindingsBySeverity([...clusterFindings(seen, facts), ...machineFindings(machines)]);
+
+  const findings = sortFindingsBySeverity([...clusterFindings(survey, facts), ...machineFindings(machines)]);
   const hint = findings.find(({ level, todo }) => level === 'bad' && todo !== '')?.todo;
 
   return {
-    asked: seen.answering_fe,
+    asked: survey.answering_fe,
     releases,
     assessment: { ...assessment, first_step: hint === undefined ? null : manualWay(hint) },
     machines: machineStates,
     findings,
     next_release: oldest === undefined ? [] : releaseAdvice(oldest),
-    bring_over: containerMigrationSteps(seen, machines),
-    unseen: blindSpots(seen, machines),
+    bring_over: containerMigrationSteps(survey, machines),
+    unseen: blindSpots(survey, machines),
   };
 }
 
@@ -75,23 +76,22 @@ type NamedAnswer = readonly [what: string, answer: KnownOrUnknown<unknown>];
 /** Lists everything that could not be read, with one entry for each reason. */
 function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): BlindSpot[] {
   const { tablets, table_replication, be_settings, disks, fe_settings, backends } = cluster;
-  const hosts = new Map(backends.map(({ id, host }) => [id, host]));
-  const all: NamedAnswer[] = [
+  const hostById = new Map(backends.map(({ id, host }) => [id, host]));
+  const disksByHost = Object.entries(disks).map(([id, answer]): NamedAnswer => [hostById.get(id) ?? id, answer]);
+
+  const answers: NamedAnswer[] = [
     ['missing replicas', tablets],
     ['tables with few replicas', table_replication],
     ['settings of BEs', be_settings],
     ...(cluster.stopped_loads === undefined ? [] : [['routine loads', cluster.stopped_loads] as const]),
     ...(cluster.stopped_views === undefined ? [] : [['materialized views', cluster.stopped_views] as const]),
-    ...onHosts(
-      'disks of BEs',
-      Object.entries(disks).map(([id, answer]) => [hosts.get(id) ?? id, answer]),
-    ),
+    ...onHosts('disks of BEs', disksByHost),
     ...onHosts('settings of FEs', Object.entries(fe_settings)),
     ...onHosts('blacklists of FEs', Object.entries(cluster.blacklists_by_fe ?? {})),
     ...onHosts('the machines themselves', Object.entries(machines)),
     ...onHosts('StarRocks processes', Object.entries(machines).map(processesVisible)),
   ];
-  return [...byReason(all)].map(([why, whats]) => ({ what: whats.join(', '), why }));
+  return [...unknownsByReason(answers)].map(([why, subjects]) => ({ what: subjects.join(', '), why }));
 }
 
 const processesVisible = ([host, machine]: MachinesEntry): NamedAnswer => [
@@ -107,32 +107,43 @@ const KNOWN: KnownOrUnknown<null> = { known: true, value: null };
 
 /** Groups hosts whose data is unreadable for the same reason into one entry, such as `disks of BEs on 10.0.0.11–13`. */
 const onHosts = (what: string, answers: readonly NamedAnswer[]): NamedAnswer[] =>
-  [...byReason(answers)].map(([why, hosts]) => [`${what} on ${addressRangeText(hosts)}`, unknownWithReason(why)]);
+  [...unknownsByReason(answers)].map(([why, hosts]) => [
+    `${what} on ${addressRangeText(hosts)}`,
+    unknownWithReason(why),
+  ]);
 
-function byReason(all: readonly NamedAnswer[]): Map<string, string[]> {
-  const reasons = new Map<string, string[]>();
-  for (const [what, answer] of all)
-    if (!answer.known) reasons.set(answer.reason, [...(reasons.get(answer.reason) ?? []), what]);
-  return reasons;
+function unknownsByReason(answers: readonly NamedAnswer[]): Map<string, string[]> {
+  const subjectsByReason = new Map<string, string[]>();
+  for (const [subject, answer] of answers) {
+    if (answer.known) continue;
+    subjectsByReason.set(answer.reason, [...(subjectsByReason.get(answer.reason) ?? []), subject]);
+  }
+  return subjectsByReason;
 }
 
 /** Returns reasons to change the release, and what an upgrade to the next series requires, one sentence each. */
 function releaseAdvice(release: string): string[] {
-  const at = RELEASE_SERIES.findIndex(({ name }) => name === seriesOf(release));
-  const series = RELEASE_SERIES[at];
+  const index = RELEASE_SERIES.findIndex(({ name }) => name === seriesOf(release));
+  const series = RELEASE_SERIES[index];
   if (series === undefined) return [`This program does not know StarRocks ${seriesOf(release)}: look for a newer one.`];
-  const next = RELEASE_SERIES[at + 1];
-  const bad = UNUSABLE_RELEASES.get(release);
-  return [
-    ...(bad === undefined ? [] : [`StarRocks ${release} ${bad.why}. Take ${bad.replacementRelease}.`]),
-    compareReleases(release, series.newestPatch) < 0
+
+  const advice: string[] = [];
+  const defect = UNUSABLE_RELEASES.get(release);
+  if (defect !== undefined) advice.push(`StarRocks ${release} ${defect.why}. Take ${defect.replacementRelease}.`);
+
+  const hasNewerPatch = compareReleases(release, series.newestPatch) < 0;
+  advice.push(
+    hasNewerPatch
       ? `${series.newestPatch} of ${series.newestPatchDate} is the newest patch of ${series.name}.`
       : `${release} is the newest patch of ${series.name}.`,
-    ...(series.maintained ? [] : [`${series.name} gets no more fixes.`]),
-    ...(next === undefined
-      ? []
-      : nextSeriesAdvice(release, next.newestPatch, series.javaVersion === next.javaVersion ? null : next.javaVersion)),
-  ];
+  );
+  if (!series.maintained) advice.push(`${series.name} gets no more fixes.`);
+
+  const next = RELEASE_SERIES[index + 1];
+  if (next === undefined) return advice;
+
+  const newJava = series.javaVersion === next.javaVersion ? null : next.javaVersion;
+  return [...advice, ...nextSeriesAdvice(release, next.newestPatch, newJava)];
 }
 
 /**
@@ -140,13 +151,14 @@ function releaseAdvice(release: string): string[] {
  * @param java the JDK version that the next series needs; null if it stays the same
  */
 function nextSeriesAdvice(from: string, to: string, java: number | null): string[] {
-  const first = directVersionChangeObstacle('fe', from, to);
-  const back = downgradeWarning(from, to);
+  const obstacle = directVersionChangeObstacle('fe', from, to);
+  const rollbackWarning = downgradeWarning(from, to);
+
   return [
     `The next series is ${seriesOf(to)}, now at ${to}. Upgrade BEs first, then FEs, and the leader last.`,
-    ...(first === null ? [] : [`Before ${seriesOf(to)}: ${first.why}.`]),
+    ...(obstacle === null ? [] : [`Before ${seriesOf(to)}: ${obstacle.why}.`]),
     ...(java === null ? [] : [`${seriesOf(to)} is built for Java ${java}, which its container images bring.`]),
-    ...(back === null ? [] : [back]),
+    ...(rollbackWarning === null ? [] : [rollbackWarning]),
   ];
 }
 
@@ -155,18 +167,22 @@ function nextSeriesAdvice(from: string, to: string, java: number | null): string
  * nodes. The program leaves these steps to the user, because each machine stops for a minute.
  */
 function containerMigrationSteps({ answering_fe, frontends }: ClusterSurvey, machines: InventoryByAddress): string[] {
-  const plain = Object.entries(machines).flatMap(([address, one]) => {
-    const nodes = one.known ? one.value.nodes.filter(({ container }) => container === null) : [];
+  const unmigrated = Object.entries(machines).flatMap(([address, machine]) => {
+    const nodes = machine.known ? machine.value.nodes.filter(({ container }) => container === null) : [];
     return nodes.length === 0 ? [] : [{ address, nodes }];
   });
-  if (plain.length === 0) return [];
+  if (unmigrated.length === 0) return [];
+
   const leader = leaderRow(frontends)?.host;
-  const last = plain.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader));
+  const addresses = unmigrated.map(({ address }) => address);
+  const leaderLast = addresses.toSorted((a, b) => Number(a === leader) - Number(b === leader));
+  const stopCommands = new Set(unmigrated.flatMap(({ nodes }) => nodes.map(stopCommand)));
+
   return [
     `Write its cluster.yaml with ${quoteCommand('import --from', answering_fe)}, then run ${quoteCommand('compile')} and ${quoteCommand('trust')}.`,
     `Install Docker Engine on the machines: ${quoteCommand('doctor')} says what else is missing.`,
-    `Go on with one machine after the other, the leader's last: ${last.map(({ address }) => address).join(', ')}.`,
-    `Stop StarRocks there for good: ${[...new Set(plain.flatMap(({ nodes }) => nodes.map(stopCommand)))].join('; ')}.`,
+    `Go on with one machine after the other, the leader's last: ${leaderLast.join(', ')}.`,
+    `Stop StarRocks there for good: ${[...stopCommands].join('; ')}.`,
     `Run ${quoteCommand('deploy --hosts ADDRESS')}. It starts containers on the same data.`,
     `Look again before you go on to the next machine: ${quoteCommand('look', answering_fe)} must say that all run.`,
   ];
@@ -183,28 +199,29 @@ export function renderClusterAssessment(assessment: ClusterAssessment, colour: C
   const { findings, next_release, bring_over, unseen } = assessment;
   const { verdict, caveat = '' } = assessment.assessment;
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
+  const titled = (title: string, lines: string[]): string[] =>
+    lines.length === 0 ? [] : [paint('bold', title), ...lines];
+
+  const opening = verdict.length === 0 ? [headline(assessment), caveat] : [verdict.join(' '), headline(assessment)];
+  const releaseLines = next_release.flatMap(line => wrapText(line, 2));
+  const unseenLines = unseen.flatMap(({ what, why }) => wrapText(`${what}: ${why}.`, 2));
   const sections = [
-    (verdict.length === 0 ? [headline(assessment), caveat] : [verdict.join(' '), headline(assessment)]).flatMap(text =>
-      text === '' ? [] : wrapText(text, 0),
-    ),
+    opening.flatMap(text => (text === '' ? [] : wrapText(text, 0))),
     machineTable(assessment, paint),
     findings.flatMap(finding => renderNoteForTerminal(findingNote(finding), colour)),
-    next_release.length === 0 ? [] : [paint('bold', 'Releases'), ...next_release.flatMap(line => wrapText(line, 2))],
-    bring_over.length === 0 ? [] : [paint('bold', 'From processes to containers'), ...bring_over.flatMap(numberedStep)],
-    unseen.length === 0
-      ? []
-      : [paint('bold', 'Not seen'), ...unseen.flatMap(({ what, why }) => wrapText(`${what}: ${why}.`, 2))],
+    titled('Releases', releaseLines),
+    titled('From processes to containers', bring_over.flatMap(numberedStep)),
+    titled('Not seen', unseenLines),
   ];
-  return `${sections
-    .filter(lines => lines.length > 0)
-    .map(lines => lines.join('\n'))
-    .join('\n\n')}\n`;
+
+  const paragraphs = sections.filter(lines => lines.length > 0).map(lines => lines.join('\n'));
+  return `${paragraphs.join('\n\n')}\n`;
 }
 
 function headline({ asked, releases, assessment, findings }: ClusterAssessment): string {
   const nodes = assessment.nodes.map(({ kind, count }) => plural(count, kind));
-  const broken = findings.filter(({ level }) => level === 'bad').length;
-  const state = broken === 0 ? 'all run' : plural(broken, 'problem');
+  const problemCount = findings.filter(({ level }) => level === 'bad').length;
+  const state = problemCount === 0 ? 'all run' : plural(problemCount, 'problem');
   return `StarRocks ${releases.join(' and ')} at ${asked}: ${nodes.join(', ')}; ${state}.`;
 }
 

@@ -36,26 +36,30 @@ export function importRunningCluster(
   name?: string,
 ): ImportSuccess {
   refuseUnsupportedCluster(cluster);
+
   const notes = new Set<string>();
   const addNote = (text: string) => notes.add(`${capitalize(text)}.`);
   const release = releaseOfLeader(cluster, addNote);
+
   const entries = membersByMachine(cluster).map(machine => {
-    const seen = machines[machine.address];
+    const inventory = machines[machine.address];
     return importedHostEntry({
       machine,
       cluster,
-      inventory: seen?.known === true ? seen.value : null,
+      inventory: inventory?.known === true ? inventory.value : null,
       release,
       addNote,
     });
   });
   noteUnseen(cluster, machines, addNote);
+
   const storage = sharedDataEntry(cluster, addNote);
   const otherKeys = {
     shared_data: storage ?? undefined,
     ...imagesOf(machines, release, addNote),
     ...variablesOf(cluster, addNote),
   };
+
   const imported = writeClusterYaml({
     headerComment: `Imported from the cluster at ${cluster.answering_fe}.`,
     name,
@@ -72,6 +76,7 @@ export function importRunningCluster(
     notes: [...notes],
   });
   if (imported.clusterYaml !== null) return imported;
+
   throw new DeployError({
     code: 'E_NOT_IMPORTED',
     message: 'This cluster runs in a way that cluster.yaml does not allow.',
@@ -86,6 +91,7 @@ function refuseUnsupportedCluster({ frontends, backends, volume }: ClusterSurvey
   const refuse: Refuse = (message, hint) => {
     throw new DeployError({ code: 'E_NOT_IMPORTED', message, hint });
   };
+
   if (volume?.known === false || volume?.value === null) {
     const why = volume.known
       ? 'it has no default storage volume'
@@ -95,11 +101,13 @@ function refuseUnsupportedCluster({ frontends, backends, volume }: ClusterSurvey
       'Log in as root, or set a default volume first.',
     );
   }
+
   if (volume !== undefined && backends.length > 0)
     refuse(
       'This cluster keeps its data on object storage and has BEs, for which cluster.yaml has no place there.',
       'Replace its BEs by compute nodes first. `look` still works.',
     );
+
   refuseMixedAddresses({ frontends, backends }, refuse);
 }
 
@@ -114,28 +122,32 @@ function refuseMixedAddresses(
   refuse: Refuse,
 ): void {
   const hosts = [...new Set([...frontends, ...backends].map(({ host }) => host))];
-  const strange = hosts.filter(host => !isMachineAddress(host));
-  if (strange.length > 0)
+  const unreachable = hosts.filter(host => !isMachineAddress(host));
+  if (unreachable.length > 0)
     refuse(
-      `Nodes are registered as ${strange.slice(0, 3).join(', ')}, and cluster.yaml takes only addresses and names at which other machines reach a node.`,
+      `Nodes are registered as ${unreachable.slice(0, 3).join(', ')}, and cluster.yaml takes only addresses and names at which other machines reach a node.`,
       'Keep deploying it as before. `look` still works.',
     );
+
   if (hosts.some(isIpv6) && hosts.some(host => addressKind(host) === 'ipv4'))
     refuse(
       'Some nodes are registered under IPv4 addresses and some under IPv6 addresses, and cluster.yaml takes one of the two.',
       'Keep deploying it as before. `look` still works.',
     );
-  const byName = isHostNameRatherThanIp(frontends[0]?.host ?? '');
-  const others = hosts.filter(host => isHostNameRatherThanIp(host) !== byName);
-  const [first] = others;
+
+  const areFesNamed = isHostNameRatherThanIp(frontends[0]?.host ?? '');
+  const outliers = hosts.filter(host => isHostNameRatherThanIp(host) !== areFesNamed);
+  const [first] = outliers;
   if (first === undefined) return;
-  const [is, wanted] = byName ? ['addresses', 'NAME'] : ['host names', 'ADDRESS'];
-  const isOfFe = frontends.some(({ host }) => others.includes(host));
+
+  const outlierForm = areFesNamed ? 'addresses' : 'host names';
+  const placeholder = areFesNamed ? 'NAME' : 'ADDRESS';
+  const isOfFe = frontends.some(({ host }) => outliers.includes(host));
   refuse(
-    `Some nodes are registered under ${is} (${others.slice(0, 3).join(', ')}), and the others are not. Which of the two a new node gets depends on the FE that leads.`,
+    `Some nodes are registered under ${outlierForm} (${outliers.slice(0, 3).join(', ')}), and the others are not. Which of the two a new node gets depends on the FE that leads.`,
     isOfFe
       ? 'Register these FEs as the others, one after the other: stop it, drop it, add it, and start it with an empty metadata folder. `look` still works.'
-      : `Register them as the others: \`${renameHostSql('BACKEND', first, wanted)}\`. A BE keeps its data and does not restart. \`look\` still works.`,
+      : `Register them as the others: \`${renameHostSql('BACKEND', first, placeholder)}\`. A BE keeps its data and does not restart. \`look\` still works.`,
   );
 }
 
@@ -143,9 +155,12 @@ function releaseOfLeader(cluster: ClusterSurvey, note: AddNote): string {
   const { frontends } = cluster;
   const leader = leaderRow(frontends) ?? frontends[0];
   const release = releaseWithoutBuild(leader?.version ?? '');
-  const others = [...hostsByRelease(cluster)].filter(([one]) => one !== release);
-  for (const [one, hosts] of others)
-    note(`the nodes on ${addressRangeText(hosts)} run ${one}: finish the upgrade first`);
+
+  for (const [otherRelease, hosts] of hostsByRelease(cluster)) {
+    if (otherRelease === release) continue;
+    note(`the nodes on ${addressRangeText(hosts)} run ${otherRelease}: finish the upgrade first`);
+  }
+
   return release;
 }
 
@@ -154,45 +169,52 @@ function releaseOfLeader(cluster: ClusterSurvey, note: AddNote): string {
  * voting FE. An FE's name ends with the time when it was added.
  */
 function founderAddress({ frontends }: ClusterSurvey): string {
-  const founded = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
+  const addedAt = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER');
-  return voters.toSorted((a, b) => founded(a) - founded(b))[0]?.host ?? '';
+  return voters.toSorted((a, b) => addedAt(a) - addedAt(b))[0]?.host ?? '';
 }
 
 function replicasOf({ fe_settings }: ClusterSurvey): number | undefined {
-  const [told] = Object.values(fe_settings).flatMap(one => (one.known ? [one.value['default_replication_num']] : []));
-  return told === undefined ? undefined : Number(told);
+  const [settings] = Object.values(fe_settings).flatMap(answer => (answer.known ? [answer.value] : []));
+  const replicas = settings?.['default_replication_num'];
+  return replicas === undefined ? undefined : Number(replicas);
 }
 
 /** Returns the FE ports. cluster.yaml has one set of them for all FEs. */
 function portsOfFes({ frontends }: ClusterSurvey): ImportedCluster['fe_ports'] {
   const row = leaderRow(frontends) ?? frontends[0];
-  const is: Readonly<Record<FePortName, number>> = {
+  const ports: Readonly<Record<FePortName, number>> = {
     http_port: Number(row?.raw_columns['HttpPort']),
     rpc_port: Number(row?.raw_columns['RpcPort']),
     query_port: row?.query_port ?? 0,
     edit_log_port: row?.edit_log_port ?? 0,
   };
-  return Object.fromEntries(fePortNames.filter(name => is[name] > 0).map(name => [name, is[name]]));
+
+  const knownNames = fePortNames.filter(name => ports[name] > 0);
+  return Object.fromEntries(knownNames.map(name => [name, ports[name]]));
 }
 
 const reachedMachines = (machines: InventoryByAddress): MachineInventory[] =>
-  Object.values(machines).flatMap(one => (one.known ? [one.value] : []));
+  Object.values(machines).flatMap(machine => (machine.known ? [machine.value] : []));
 
 /** Returns the `images` key of cluster.yaml if the nodes run other Docker images than StarRocks' official ones. */
 function imagesOf(machines: InventoryByAddress, release: string, note: AddNote): { images?: Record<string, string> } {
-  const found = (['fe', 'be'] as const).flatMap(kind => {
-    const nodes = reachedMachines(machines).flatMap(({ nodes: all }) => all.filter(node => node.kind === kind));
+  const allNodes = reachedMachines(machines).flatMap(machine => machine.nodes);
+  const images = (['fe', 'be'] as const).flatMap(kind => {
+    const nodes = allNodes.filter(node => node.kind === kind);
     const [image, ...others] = new Set(nodes.flatMap(({ container }) => container?.image ?? []));
     if (others.length > 0) note(`the ${kind.toUpperCase()}s run several images: ${[image, ...others].join(', ')}`);
     if (image === undefined || image === `starrocks/${kind}-ubuntu:${release}`) return [];
-    if (!/:\d+\.\d+\.\d+|@sha256:/.test(image)) {
+
+    const isPinned = /:\d+\.\d+\.\d+|@sha256:/.test(image);
+    if (!isPinned) {
       note(`the image ${image} names no exact release, and was left out`);
       return [];
     }
     return [[kind, image] as const];
   });
-  return found.length === 0 ? {} : { images: Object.fromEntries(found) };
+
+  return images.length === 0 ? {} : { images: Object.fromEntries(images) };
 }
 
 function variablesOf(
@@ -201,53 +223,64 @@ function variablesOf(
 ): { variables?: Record<string, string | number | boolean> } {
   if (variables?.known === false)
     note(`the global variables are not known (${variables.reason}), and stay as they are`);
-  const lines = Object.entries(variables?.known === true ? variables.value : {}).flatMap(([name, value]) => {
+
+  const values = variables?.known === true ? variables.value : {};
+  const lines = Object.entries(values).flatMap(([name, value]) => {
     if (!hasOnlySafeCharacters(value)) {
       note(`the global variable ${name} has characters that cluster.yaml does not take, and stays as it is`);
       return [];
     }
-    return [[name, /^(true|false|0|-?[1-9]\d{0,14})$/.test(value) ? JSON.parse(value) : value]];
+
+    const isBooleanOrInteger = /^(true|false|0|-?[1-9]\d{0,14})$/.test(value);
+    return [[name, isBooleanOrInteger ? JSON.parse(value) : value]];
   });
+
   return lines.length === 0 ? {} : { variables: Object.fromEntries(lines) };
 }
 
 function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: InventoryByAddress, note: AddNote): void {
-  const blind = Object.entries(fe_settings).flatMap(([host, one]) => (one.known ? [] : [host]));
-  if (blind.length > 0) note(`the settings of the FEs on ${addressRangeText(blind)} are not known: check fe_conf`);
+  const unreadFes = Object.entries(fe_settings).flatMap(([host, answer]) => (answer.known ? [] : [host]));
+  if (unreadFes.length > 0)
+    note(`the settings of the FEs on ${addressRangeText(unreadFes)} are not known: check fe_conf`);
   if (!be_settings.known)
     note('the BEs did not report their settings: be_conf has what their conf files say, if they were seen');
+
   if (reachedMachines(machines).length === 0) {
-    const why = Object.values(machines).find(one => !one.known);
+    const unreached = Object.values(machines).find(machine => !machine.known);
+    const why = unreached?.known === false ? ` (${unreached.reason})` : '';
     note(
-      `nobody looked at the machines over SSH${why?.known === false ? ` (${why.reason})` : ''}: heaps, JVM options, data folders and environment variables are missing`,
+      `nobody looked at the machines over SSH${why}: heaps, JVM options, data folders and environment variables are missing`,
     );
-  } else {
-    const silent = Object.entries(machines).flatMap(([host, one]) =>
-      one.known && one.value.nodes.length > 0 ? [] : [host],
-    );
-    if (silent.length > 0)
-      note(
-        `nobody could see StarRocks on ${addressRangeText(silent)}: heap, JVM options, data folders and environment are missing there`,
-      );
+    return;
   }
+
+  const withoutNodes = Object.entries(machines).flatMap(([host, machine]) =>
+    machine.known && machine.value.nodes.length > 0 ? [] : [host],
+  );
+  if (withoutNodes.length > 0)
+    note(
+      `nobody could see StarRocks on ${addressRangeText(withoutNodes)}: heap, JVM options, data folders and environment are missing there`,
+    );
 }
 
 /** Whether a storage volume property is a secret: either StarRocks masks it with asterisks, or it looks like one. */
 const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
 
 /** Returns the `shared_data` section of cluster.yaml, made from the storage volume; null if BEs hold the data. */
-function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): SharedDataYamlInput | null {
+function sharedDataEntry({ volume }: ClusterSurvey, note: AddNote): SharedDataYamlInput | null {
   if (volume?.known !== true || volume.value === null) return null;
+
   const { location, properties } = volume.value;
   // Drop unset and disabled properties, which StarRocks lists too.
-  const set = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
-  const secrets = set.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);
-  const open = set.filter(property => !isSecret(property));
+  const enabled = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
+  const secrets = enabled.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);
+  const plain = enabled.filter(property => !isSecret(property));
   if (secrets.length > 0)
     note(`give the run the secrets of the storage volume as ${secrets.map(([, name]) => name).join(' and ')}`);
+
   return {
     location,
-    ...(open.length === 0 ? {} : { properties: Object.fromEntries(open) }),
+    ...(plain.length === 0 ? {} : { properties: Object.fromEntries(plain) }),
     ...(secrets.length === 0 ? {} : { secrets: Object.fromEntries(secrets) }),
   };
 }

@@ -25,36 +25,23 @@ const VOTES: Partial<Record<Member['condition'], Vote>> = { up: 'serving', unkno
 /** Returns the facts for the assessment of a cluster that has no cluster.yaml. */
 export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: InventoryByAddress = {}): AssessmentFacts {
   const { has_leader, fe_settings, tablets, table_replication } = survey;
+  const withCheckedCondition = conditionChecker(survey, machines);
 
-  // Without a leader, the rows still show dead nodes alive. An FE then counts only if it answers itself, and a BE or CN
-  // unless both its machine's FE and SSH are silent.
-  const areRowsStale = !has_leader && Object.values(fe_settings).some(({ known }) => known);
-  const isSilent = ({ kind, address }: Member): boolean =>
-    areRowsStale && fe_settings[address]?.known === false && (kind === 'FE' || machines[address]?.known === false);
-  const newestOfFes = newestHeartbeat(survey.frontends);
-  const newestOfBes = newestHeartbeat([...survey.backends, ...survey.compute_nodes]);
-  const isUnheard = ({ kind, row }: Member): boolean =>
-    has_leader && row !== null && missesHeartbeats(row, kind === 'FE' ? newestOfFes : newestOfBes);
-  const asItAnswers = <M extends Member>(member: M): M => {
-    if (member.condition === 'down')
-      return portOf(survey, member) === 'open' ? { ...member, condition: 'unused' } : member;
-    const isDoubtful = isSilent(member) || isUnheard(member) || hasLostItsPort(survey, member);
-    return isDoubtful ? { ...member, condition: 'unknown' } : member;
-  };
-
-  const frontends = survey.frontends.map(memberOfFrontendRow).map(asItAnswers);
+  const frontends = survey.frontends.map(memberOfFrontendRow).map(withCheckedCondition);
   const voters = frontends.filter(({ row }) => row !== null && isVoter(row));
+  const backendsAndComputeNodes = [
+    ...survey.backends.map(row => backendMember(survey, row)),
+    ...survey.compute_nodes.map((row): BackendMember => ({ ...memberOfBackendRow(row), kind: 'CN' })),
+  ];
+  const backends = backendsAndComputeNodes
+    .map(withCheckedCondition)
+    .map(backend => withBlacklistReadings(backend, blacklistReadingsOf(survey, backend)));
   const [settings] = Object.values(fe_settings).flatMap(answer => (answer.known ? [answer.value] : []));
 
   return {
     leader: has_leader ? 'shown' : 'none',
     frontends,
-    backends: [
-      ...survey.backends.map(row => backendMember(survey, row)),
-      ...survey.compute_nodes.map((row): BackendMember => ({ ...memberOfBackendRow(row), kind: 'CN' })),
-    ]
-      .map(asItAnswers)
-      .map(backend => withBlacklistReadings(backend, blacklistReadingsOf(survey, backend))),
+    backends,
     quorum: new Quorum(
       'leader',
       voters.map(({ address, condition }) => ({ address, node: null, vote: VOTES[condition] ?? 'none' })),
@@ -71,8 +58,36 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
   };
 }
 
-const portOf = ({ doubtful_ports = {} }: ClusterSurvey, { row }: Pick<Member, 'row'>): PortState | undefined =>
-  row === null ? undefined : doubtful_ports[hostPort(row.host, 'query_port' in row ? row.query_port : row.http_port)];
+/** Returns a function that corrects the condition in a member's row by what the survey itself has seen of the node. */
+function conditionChecker(survey: ClusterSurvey, machines: InventoryByAddress): <M extends Member>(member: M) => M {
+  const { has_leader, fe_settings } = survey;
+
+  // Without a leader, the rows still show dead nodes alive. An FE then counts only if it answers itself, and a BE or CN
+  // unless both its machine's FE and SSH are silent.
+  const areRowsStale = !has_leader && Object.values(fe_settings).some(({ known }) => known);
+  const isSilent = ({ kind, address }: Member): boolean =>
+    areRowsStale && fe_settings[address]?.known === false && (kind === 'FE' || machines[address]?.known === false);
+
+  const newestOfFes = newestHeartbeat(survey.frontends);
+  const newestOfBes = newestHeartbeat([...survey.backends, ...survey.compute_nodes]);
+  const isUnheard = ({ kind, row }: Member): boolean =>
+    has_leader && row !== null && missesHeartbeats(row, kind === 'FE' ? newestOfFes : newestOfBes);
+
+  return <M extends Member>(member: M): M => {
+    if (member.condition === 'down')
+      return portOf(survey, member) === 'open' ? { ...member, condition: 'unused' } : member;
+
+    const isDoubtful = isSilent(member) || isUnheard(member) || hasLostItsPort(survey, member);
+    return isDoubtful ? { ...member, condition: 'unknown' } : member;
+  };
+}
+
+function portOf({ doubtful_ports = {} }: ClusterSurvey, { row }: Pick<Member, 'row'>): PortState | undefined {
+  if (row === null) return undefined;
+
+  const port = 'query_port' in row ? row.query_port : row.http_port;
+  return doubtful_ports[hostPort(row.host, port)];
+}
 
 /** If all other FEs are alive and out of reach, this computer is behind a firewall or a tunnel, and the leader's word counts. */
 function hasLostItsPort(survey: ClusterSurvey, member: Member): boolean {

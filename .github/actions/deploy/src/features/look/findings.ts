@@ -4,8 +4,9 @@ import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
 import { type JudgedCheck, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
-import { type AssessmentFacts, allMembers, isKnownToRun } from '../../diagnose/assessment/members.ts';
+import { type AssessmentFacts, allMembers, isKnownToRun, type Member } from '../../diagnose/assessment/members.ts';
 import { memberEndpoint } from '../../planner/world/nodes/member-rows.ts';
+import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
 import type { ClusterSurvey, SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
@@ -37,29 +38,31 @@ export const warningFinding = (code: string, text: string, todo = ''): Assessmen
   todo,
 });
 
-export const sortFindingsBySeverity = (all: readonly AssessmentFinding[]): AssessmentFinding[] => [
-  ...all.filter(({ level }) => level === 'bad'),
-  ...all.filter(({ level }) => level === 'warning'),
+export const sortFindingsBySeverity = (findings: readonly AssessmentFinding[]): AssessmentFinding[] => [
+  ...findings.filter(({ level }) => level === 'bad'),
+  ...findings.filter(({ level }) => level === 'warning'),
 ];
 
 /** Returns the faults and risks that can be found by querying StarRocks, without inspecting the machines. */
-export const clusterFindings = (
-  seen: ClusterSurvey,
-  facts: AssessmentFacts = assessmentFactsOfSurvey(seen),
-): AssessmentFinding[] =>
-  sortFindingsBySeverity([
-    ...nodeFindings(seen, facts),
-    ...quorumFindings(seen),
-    ...tabletFindings(seen),
-    ...healthOfFrontends(seen).flatMap(findingsOfHealthChecks),
-    ...backendHealth(seen),
-    ...replicaFindings(seen),
-    ...(seen.stopped_loads?.known === true ? findingsOfHealthChecks(judgeLoads(seen.stopped_loads, [])) : []),
-    ...(seen.stopped_views?.known === true ? findingsOfHealthChecks(judgeViews(seen.stopped_views, [])) : []),
-    ...releaseFindings(seen),
-    ...settingFindings(seen),
-    ...loginFindings(seen),
+export function clusterFindings(
+  survey: ClusterSurvey,
+  facts: AssessmentFacts = assessmentFactsOfSurvey(survey),
+): AssessmentFinding[] {
+  const { stopped_loads, stopped_views } = survey;
+  return sortFindingsBySeverity([
+    ...nodeFindings(survey, facts),
+    ...quorumFindings(survey),
+    ...tabletFindings(survey),
+    ...healthOfFrontends(survey).flatMap(findingsOfHealthChecks),
+    ...backendHealthFindings(survey),
+    ...replicaFindings(survey),
+    ...(stopped_loads?.known === true ? findingsOfHealthChecks(judgeLoads(stopped_loads, [])) : []),
+    ...(stopped_views?.known === true ? findingsOfHealthChecks(judgeViews(stopped_views, [])) : []),
+    ...releaseFindings(survey),
+    ...settingFindings(survey),
+    ...loginFindings(survey),
   ]);
+}
 
 function nodeFindings({ has_leader, backends }: ClusterSurvey, facts: AssessmentFacts): AssessmentFinding[] {
   const leaderless = has_leader
@@ -71,32 +74,32 @@ function nodeFindings({ has_leader, backends }: ClusterSurvey, facts: Assessment
           'Start the FEs that are down: more than half of the voting ones must run.',
         ),
       ];
-  return [
-    ...leaderless,
-    ...allMembers(facts)
-      .filter(member => !isKnownToRun(member))
-      .map(({ condition, kind, address, row }) => {
-        const code = `${kind.toLowerCase()}-down`;
-        if (condition === 'unknown' || row === null)
-          return failureFinding(code, `The ${kind} on ${address} does not answer.`);
-        const { last_heartbeat, err_msg } = row;
-        const since = last_heartbeat === null || kind === 'CN' ? '' : `, last seen ${last_heartbeat} UTC`;
-        // Show the error message only for a BE or CN. An FE's is of no use: 3.3 says
-        // `Cannot invoke "String.length()" because "s" is null`.
-        const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;
-        return failureFinding(code, `The ${kind} on ${address} is down${since}${why}.`);
-      }),
-    ...backends
-      .filter(({ system_decommissioned }) => system_decommissioned)
-      .map(({ host, tablet_num }) =>
-        warningFinding('draining', `The BE on ${host} is being decommissioned: ${plural(tablet_num, 'tablet')} left.`),
-      ),
-  ];
+  const down = allMembers(facts).filter(member => !isKnownToRun(member));
+  const draining = backends.filter(({ system_decommissioned }) => system_decommissioned);
+
+  return [...leaderless, ...down.map(downFinding), ...draining.map(drainingFinding)];
 }
+
+function downFinding({ condition, kind, address, row }: Member): AssessmentFinding {
+  const code = `${kind.toLowerCase()}-down`;
+  if (condition === 'unknown' || row === null)
+    return failureFinding(code, `The ${kind} on ${address} does not answer.`);
+
+  const { last_heartbeat, err_msg } = row;
+  const since = last_heartbeat === null || kind === 'CN' ? '' : `, last seen ${last_heartbeat} UTC`;
+  // Show the error message only for a BE or CN. An FE's is of no use: 3.3 says
+  // `Cannot invoke "String.length()" because "s" is null`.
+  const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;
+  return failureFinding(code, `The ${kind} on ${address} is down${since}${why}.`);
+}
+
+const drainingFinding = ({ host, tablet_num }: BackendRow): AssessmentFinding =>
+  warningFinding('draining', `The BE on ${host} is being decommissioned: ${plural(tablet_num, 'tablet')} left.`);
 
 function quorumFindings({ frontends }: ClusterSurvey): AssessmentFinding[] {
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER').length;
   if (voters >= 3 && voters % 2 === 1) return [];
+
   const text =
     voters < 3
       ? `The cluster has ${plural(voters, 'voting FE')}, so it stops when one fails.`
@@ -104,9 +107,10 @@ function quorumFindings({ frontends }: ClusterSurvey): AssessmentFinding[] {
   return [warningFinding('fe-count', text, 'Run three or five follower FEs: add one, or make one an observer.')];
 }
 
-function tabletFindings({ tablets: seen }: ClusterSurvey): AssessmentFinding[] {
-  if (!seen.known || seen.value.unhealthy === 0) return [];
-  const { unhealthy, total, unhealthy_internal } = seen.value;
+function tabletFindings({ tablets }: ClusterSurvey): AssessmentFinding[] {
+  if (!tablets.known || tablets.value.unhealthy === 0) return [];
+
+  const { unhealthy, total, unhealthy_internal } = tablets.value;
   const count = `${unhealthy} of ${plural(total, 'tablet')} ${unhealthy === 1 ? 'is' : 'are'} unhealthy`;
   const todo = "Stop no BE until SHOW PROC '/statistic' says UnhealthyTabletNum 0.";
   return [
@@ -116,20 +120,21 @@ function tabletFindings({ tablets: seen }: ClusterSurvey): AssessmentFinding[] {
   ];
 }
 
-/** Converts what the health checks have found. */
-export function findingsOfHealthChecks(found: readonly JudgedCheck[]): AssessmentFinding[] {
-  const unread = new Set(found.flatMap(one => (one.level === 'unknown' && !one.wasNotAsked ? one.message : [])));
-  return [
-    ...found.flatMap(({ check, level, message }) =>
-      level === 'unknown'
-        ? []
-        : (level === 'fail' ? failureFinding : warningFinding)(check.name, message, check.advice.hint),
-    ),
-    ...[...unread].map(message => warningFinding('health-unread', message, 'Look again later.')),
-  ];
+/** Returns a finding for each check that fails or warns, and one for each reason why checks could not be read. */
+export function findingsOfHealthChecks(checks: readonly JudgedCheck[]): AssessmentFinding[] {
+  const findings: AssessmentFinding[] = [];
+  const unreadMessages = new Set<string>();
+  for (const { check, level, message, wasNotAsked } of checks) {
+    if (level === 'fail') findings.push(failureFinding(check.name, message, check.advice.hint));
+    else if (level !== 'unknown') findings.push(warningFinding(check.name, message, check.advice.hint));
+    else if (!wasNotAsked) unreadMessages.add(message);
+  }
+
+  const unread = [...unreadMessages].map(message => warningFinding('health-unread', message, 'Look again later.'));
+  return [...findings, ...unread];
 }
 
-function backendHealth(survey: ClusterSurvey): AssessmentFinding[] {
+function backendHealthFindings(survey: ClusterSurvey): AssessmentFinding[] {
   return survey.backends.flatMap((row): AssessmentFinding[] => {
     const answer = survey.disks[row.id];
     const broken = answer?.known === true ? answer.value.filter(({ state }) => state !== 'ONLINE') : [];
@@ -146,84 +151,77 @@ function backendHealth(survey: ClusterSurvey): AssessmentFinding[] {
   });
 }
 
+const RAISE_REPLICAS_ADVICE =
+  'ALTER TABLE … MODIFY PARTITION (*) SET ("replication_num" = "3") copies the data; "default.replication_num" is for new partitions. Colocated tables must leave their group meanwhile.';
+
 const tableNames = (names: readonly string[]): string => abbreviateList(names, 5);
 
 function replicaFindings({ table_replication, backends }: ClusterSurvey): AssessmentFinding[] {
   if (!table_replication.known) return [];
-  const having = (replicas: number): string[] =>
+
+  const tablesWith = (replicas: number): string[] =>
     table_replication.value.filter(({ fewest_replicas }) => fewest_replicas === replicas).map(qualifiedTableName);
-  const [one, two] = [having(1), having(2)];
-  const count = (tables: readonly string[]): string => plural(tables.length, 'table');
-  const machines = new Set(backends.map(({ host }) => host)).size;
-  const more = machines < 3 ? 'Three BEs on machines of their own can hold three replicas.' : '';
-  return [
-    ...(one.length === 0
-      ? []
-      : [
-          warningFinding(
-            'one-replica',
-            `${count(one)} with one replica: ${tableNames(one)}. A lost disk takes ${one.length === 1 ? 'its' : 'their'} data along.`,
-            more ||
-              'ALTER TABLE … MODIFY PARTITION (*) SET ("replication_num" = "3") copies the data; "default.replication_num" is for new partitions. Colocated tables must leave their group meanwhile.',
-          ),
-        ]),
-    ...(two.length === 0
-      ? []
-      : [
-          warningFinding(
-            'two-replicas',
-            `${count(two)} with two replicas: ${tableNames(two)}. While one BE is down, loads into them can fail.`,
-            more,
-          ),
-        ]),
-  ];
+  const machineCount = new Set(backends.map(({ host }) => host)).size;
+  const addMachines = machineCount < 3 ? 'Three BEs on machines of their own can hold three replicas.' : '';
+  const findings: AssessmentFinding[] = [];
+
+  const withOne = tablesWith(1);
+  if (withOne.length > 0) {
+    const text = `${plural(withOne.length, 'table')} with one replica: ${tableNames(withOne)}. A lost disk takes ${withOne.length === 1 ? 'its' : 'their'} data along.`;
+    findings.push(warningFinding('one-replica', text, addMachines || RAISE_REPLICAS_ADVICE));
+  }
+
+  const withTwo = tablesWith(2);
+  if (withTwo.length > 0) {
+    const text = `${plural(withTwo.length, 'table')} with two replicas: ${tableNames(withTwo)}. While one BE is down, loads into them can fail.`;
+    findings.push(warningFinding('two-replicas', text, addMachines));
+  }
+
+  return findings;
 }
 
-function releaseFindings(seen: ClusterSurvey): AssessmentFinding[] {
-  const found = hostsByRelease(seen);
-  const mixed = [...found].map(([release, hosts]) => `${release} on ${addressRangeText(hosts)}`);
-  return [
-    ...(found.size < 2
-      ? []
-      : [
-          warningFinding(
-            'mixed-releases',
-            `The nodes run ${found.size} releases: ${mixed.join('; ')}.`,
-            'Finish the upgrade: BEs first, then FEs, the leader last.',
-          ),
-        ]),
-    ...[...found.keys()].flatMap(release => {
-      const reason = UNUSABLE_RELEASES.get(release);
-      return reason === undefined
-        ? []
-        : [
-            warningFinding(
-              'bad-release',
-              `StarRocks ${release} ${reason.why}.`,
-              `Upgrade to ${reason.replacementRelease} or later.`,
-            ),
-          ];
-    }),
-  ];
+function releaseFindings(survey: ClusterSurvey): AssessmentFinding[] {
+  const releases = hostsByRelease(survey);
+  const findings: AssessmentFinding[] = [];
+
+  if (releases.size > 1) {
+    const places = [...releases].map(([release, hosts]) => `${release} on ${addressRangeText(hosts)}`);
+    const text = `The nodes run ${releases.size} releases: ${places.join('; ')}.`;
+    findings.push(warningFinding('mixed-releases', text, 'Finish the upgrade: BEs first, then FEs, the leader last.'));
+  }
+
+  for (const release of releases.keys()) {
+    const defect = UNUSABLE_RELEASES.get(release);
+    if (defect === undefined) continue;
+
+    const todo = `Upgrade to ${defect.replacementRelease} or later.`;
+    findings.push(warningFinding('bad-release', `StarRocks ${release} ${defect.why}.`, todo));
+  }
+
+  return findings;
 }
 
 function settingFindings({ frontends, backends, fe_settings, be_settings }: ClusterSurvey): AssessmentFinding[] {
-  const fes = new Map(
+  const settingsByFe = new Map(
     Object.entries(fe_settings).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : [])),
   );
-  const ofBes = be_settings.known ? be_settings.value : null;
-  const alive = ofBes === null ? [] : backends.filter(row => row.alive);
-  const named = alive.map(row => {
-    const alone = alive.filter(({ host }) => host === row.host).length === 1;
-    return [alone ? row.host : memberEndpoint(row), row] as const;
+  const feVersions = new Map(frontends.map(({ host, version }) => [host, version]));
+
+  const settingsById = be_settings.known ? be_settings.value : null;
+  const aliveBackends = settingsById === null ? [] : backends.filter(row => row.alive);
+  const namedBackends = aliveBackends.map(row => {
+    const isAlone = aliveBackends.filter(({ host }) => host === row.host).length === 1;
+    return [isAlone ? row.host : memberEndpoint(row), row] as const;
   });
-  const bes = new Map(named.map(([name, { id }]) => [name, ofBes?.[id] ?? {}]));
+  const settingsByBe = new Map(namedBackends.map(([name, { id }]) => [name, settingsById?.[id] ?? {}]));
+  const beVersions = new Map(namedBackends.map(([name, { version }]) => [name, version]));
+
   return [
-    ...differencesWithinRelease(fes, new Map(frontends.map(({ host, version }) => [host, version]))).map(one =>
-      warningFinding('fe-settings', `FEs differ in ${differingSettingText(one)}`, ''),
+    ...differencesWithinRelease(settingsByFe, feVersions).map(setting =>
+      warningFinding('fe-settings', `FEs differ in ${differingSettingText(setting)}`),
     ),
-    ...differencesWithinRelease(bes, new Map(named.map(([name, { version }]) => [name, version]))).map(one =>
-      warningFinding('be-settings', `BEs differ in ${differingSettingText(one)}`, ''),
+    ...differencesWithinRelease(settingsByBe, beVersions).map(setting =>
+      warningFinding('be-settings', `BEs differ in ${differingSettingText(setting)}`),
     ),
   ];
 }
@@ -276,32 +274,33 @@ const PER_NODE_SETTING =
  */
 export function differingSettings(nodes: ReadonlyMap<string, SettingValues>): DifferingSetting[] {
   const keys = new Set([...nodes.values()].flatMap(settings => Object.keys(settings)));
-  return [...keys]
-    .filter(key => !PER_NODE_SETTING.test(key))
-    .sort()
-    .flatMap(key => {
-      const byValue = new Map<string, string[]>();
-      for (const [name, settings] of nodes) {
-        const value = settings[key] ?? UNSET;
-        byValue.set(value, [...(byValue.get(value) ?? []), name]);
-      }
-      if (byValue.size === 1) return [];
-      const values = [...byValue]
-        .map(([value, names]) => ({
-          value: value !== UNSET && holdsSecret(key, value) ? 'a secret' : value,
-          nodes: names,
-        }))
-        .sort((a, b) => b.nodes.length - a.nodes.length);
-      return [{ key, values }];
-    });
+  const comparedKeys = [...keys].filter(key => !PER_NODE_SETTING.test(key)).sort();
+  return comparedKeys.flatMap(key => differenceIn(key, nodes) ?? []);
+}
+
+/** Returns null if all nodes have the same value. */
+function differenceIn(key: string, nodes: ReadonlyMap<string, SettingValues>): DifferingSetting | null {
+  const namesByValue = new Map<string, string[]>();
+  for (const [name, settings] of nodes) {
+    const value = settings[key] ?? UNSET;
+    namesByValue.set(value, [...(namesByValue.get(value) ?? []), name]);
+  }
+  if (namesByValue.size === 1) return null;
+
+  const masked = (value: string): string => (value !== UNSET && holdsSecret(key, value) ? 'a secret' : value);
+  const values = [...namesByValue]
+    .map(([value, names]) => ({ value: masked(value), nodes: names }))
+    .sort((a, b) => b.nodes.length - a.nodes.length);
+  return { key, values };
 }
 
 /** Describes a setting that differs between nodes, such as `mem_limit: 90%, but 50% on 10.0.0.12.` */
 export function differingSettingText({ key, values }: DifferingSetting): string {
   const [first, ...others] = values.map(({ value, nodes }) => ({ value: value === '' ? 'empty' : value, nodes }));
   const rest = others.map(({ value, nodes }) => `${value} on ${addressRangeText(nodes)}`);
+
   // Name the nodes of the first value too, unless it is more common than every other value.
-  const usual = (first?.nodes.length ?? 0) > (others[0]?.nodes.length ?? 0);
-  const lead = usual ? first?.value : `${first?.value} on ${addressRangeText(first?.nodes ?? [])}`;
+  const isUsual = (first?.nodes.length ?? 0) > (others[0]?.nodes.length ?? 0);
+  const lead = isUsual ? first?.value : `${first?.value} on ${addressRangeText(first?.nodes ?? [])}`;
   return `${key}: ${lead}, but ${rest.join(', ')}.`;
 }

@@ -4,7 +4,7 @@ import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import type { HostYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { InventoryContainer } from '../../remote/machine/observation/inventory-types.ts';
-import type { HostImportContext } from './import-context.ts';
+import { backendDiskPaths, type HostImportContext } from './import-context.ts';
 import { DEFAULT_DEPLOY_DIR, importedBeSettings, importedCnSettings, importedFeSettings } from './node-entries.ts';
 
 /** Returns the `hosts` entry of cluster.yaml for a running machine, with everything that differs from the defaults. */
@@ -12,8 +12,10 @@ export function importedHostEntry(source: HostImportContext): HostYamlInput {
   const { machine, inventory, addNote } = source;
   const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
   if (others.length > 0) addNote(`the BEs of ${machine.address} have different locations, and a machine has one`);
+
   const containers = (inventory?.nodes ?? []).flatMap(({ container }) => container ?? []);
-  const names = Object.fromEntries(containers.flatMap(({ extra_hosts }) => extra_hosts));
+  const extraHosts = Object.fromEntries(containers.flatMap(({ extra_hosts }) => extra_hosts));
+
   const fe = importedFeSettings(source);
   const services = {
     ...fe,
@@ -22,12 +24,13 @@ export function importedHostEntry(source: HostImportContext): HostYamlInput {
     ...environmentEntry('fe', source),
     ...environmentEntry('be', source),
   };
+
   return {
     address: machine.address,
     ...services,
     ...filesEntry('fe', source),
     ...filesEntry('be', source),
-    ...(Object.keys(names).length === 0 ? {} : { extra_hosts: names }),
+    ...(Object.keys(extraHosts).length === 0 ? {} : { extra_hosts: extraHosts }),
     ...(location ? { labels: { location } } : {}),
     ...ulimitsEntry(source),
     ...runAsEntry(source),
@@ -41,6 +44,7 @@ function runAsEntry({ machine, inventory, addNote }: HostImportContext): Partial
   const [user, ...others] = new Set((inventory?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0)
     addNote(`the nodes on ${machine.address} run as different users, and \`run_as\` applies to all`);
+
   // Set `run_as` only if the machine was inspected as root. With `run_as`, the container that a deploy creates must
   // start as root, because only root may change the owner of files.
   const isKnown = inventory?.ranAsRoot === true && user !== undefined && /^[1-9]/.test(user);
@@ -56,9 +60,8 @@ const LIMITS = schema.definitions.ulimits.properties;
 function ulimitsEntry({ inventory }: HostImportContext): Partial<HostYamlInput> {
   const lower = (['nofile', 'nproc'] as const).flatMap(name => {
     const { minimum, default: byDefault } = LIMITS[name];
-    const least = Math.min(
-      ...(inventory?.nodes ?? []).map(({ limits }) => Number(limits[name])).filter(Number.isFinite),
-    );
+    const nodeLimits = (inventory?.nodes ?? []).map(({ limits }) => Number(limits[name]));
+    const least = Math.min(...nodeLimits.filter(Number.isFinite));
     return least >= minimum && least < byDefault ? [[name, least] as const] : [];
   });
   return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
@@ -66,10 +69,10 @@ function ulimitsEntry({ inventory }: HostImportContext): Partial<HostYamlInput> 
 
 function environmentEntry(kind: 'fe' | 'be', { inventory }: HostImportContext): Partial<HostYamlInput> {
   const container = inventory?.nodes.find(node => node.kind === kind)?.container;
-  const set = Object.entries(container?.env ?? {}).filter(
+  const ownVariables = Object.entries(container?.env ?? {}).filter(
     ([name]) => !isReservedEnvName(name) && !isAppEnvVariable(name),
   );
-  return set.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(set) };
+  return ownVariables.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(ownVariables) };
 }
 
 /** Paths in a container for which cluster.yaml has other keys, or that a deploy mounts itself. */
@@ -78,38 +81,35 @@ const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/op
 /**
  * Returns `fe_files` or `be_files` for a container's extra mounts, such as certificates, keytabs and other conf files.
  */
-function filesEntry(
-  kind: 'fe' | 'be',
-  { machine, cluster, inventory, addNote }: HostImportContext,
-): Partial<HostYamlInput> {
-  const node = inventory?.nodes.find(one => one.kind === kind);
-  const disks = machine.backends.flatMap(({ id }) => {
-    const answer = cluster.disks[id];
-    return answer?.known === true ? answer.value.map(({ path }) => path) : [];
-  });
-  const settings = [node?.confText ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
-  const used = [...disks, ...(node?.metadataFolder == null ? [] : [node.metadataFolder.path])];
-  const { [containerConfFolder(kind)]: folder, ...further } = node?.container?.mount_sources_by_target ?? {};
+function filesEntry(kind: 'fe' | 'be', context: HostImportContext): Partial<HostYamlInput> {
+  const { machine, inventory, addNote } = context;
+  const node = inventory?.nodes.find(candidate => candidate.kind === kind);
+  const { [containerConfFolder(kind)]: folder, ...otherMounts } = node?.container?.mount_sources_by_target ?? {};
   if (folder !== undefined)
     addNote(
       `of ${folder}, only ${kind}.conf was read: name other files that the ${kind.toUpperCase()} needs under \`${kind}_files\``,
     );
-  const mounts = Object.entries(further).filter(
-    ([target]) =>
-      !KNOWN_MOUNT.test(target) &&
-      !isUnusedScript(target, settings) &&
-      !used.some(path => path === target || path.startsWith(`${target}/`)),
+
+  const settings = [node?.confText ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
+  const dataPaths = [...backendDiskPaths(context), ...(node?.metadataFolder == null ? [] : [node.metadataFolder.path])];
+  const holdsData = (target: string): boolean =>
+    dataPaths.some(path => path === target || path.startsWith(`${target}/`));
+  const extraMounts = Object.entries(otherMounts).filter(
+    ([target]) => !KNOWN_MOUNT.test(target) && !isUnusedScript(target, settings) && !holdsData(target),
   );
-  const taken = mounts.filter(([target, source]) => isAllowedFileMount(kind, target, source));
-  const others = mounts.filter(mount => !taken.includes(mount)).map(([target]) => target);
-  if (others.length > 0)
+
+  const allowed = extraMounts.filter(([target, source]) => isAllowedFileMount(kind, target, source));
+  const refusedTargets = extraMounts.filter(mount => !allowed.includes(mount)).map(([target]) => target);
+  if (refusedTargets.length > 0)
     addNote(
-      `${containerText(node?.container)} on ${machine.address} mounts ${others.join(', ')}, which cluster.yaml cannot`,
+      `${containerText(node?.container)} on ${machine.address} mounts ${refusedTargets.join(', ')}, which cluster.yaml cannot`,
     );
-  const conf = `${containerConfFolder(kind)}/`;
-  const short = (target: string): string => (target.startsWith(conf) ? target.slice(conf.length) : target);
-  if (taken.length === 0) return {};
-  return { [`${kind}_files`]: Object.fromEntries(taken.map(([target, source]) => [short(target), source])) };
+  if (allowed.length === 0) return {};
+
+  const confFolder = `${containerConfFolder(kind)}/`;
+  const shortened = (target: string): string =>
+    target.startsWith(confFolder) ? target.slice(confFolder.length) : target;
+  return { [`${kind}_files`]: Object.fromEntries(allowed.map(([target, source]) => [shortened(target), source])) };
 }
 
 const containerText = (container: InventoryContainer | null | undefined): string =>

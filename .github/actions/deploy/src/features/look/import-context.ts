@@ -26,6 +26,13 @@ export interface HostImportContext {
 export const containerPathToHostPath = (path: string, container: InventoryContainer | null): string | null =>
   container === null ? path : hostPathOf(path, container.mount_sources_by_target);
 
+/** Returns the storage folders of the machine's BEs, as these see them. Leaves out those that could not be read. */
+export const backendDiskPaths = ({ machine, cluster }: HostImportContext): string[] =>
+  machine.backends.flatMap(({ id }) => {
+    const disks = cluster.disks[id];
+    return disks?.known === true ? disks.value.map(({ path }) => path) : [];
+  });
+
 /** Returns the settings in a running node's conf file, with variables expanded; null if the file could not be read. */
 export const parseRunningNodeConf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
   node?.confText == null

@@ -15,7 +15,7 @@ type ConfEntries = Readonly<Record<string, string | number | boolean>>;
 type ConfKind = 'fe' | 'be';
 
 /** The settings of a running node. */
-interface FoundSettings {
+interface NodeSettings {
   readonly kind: ConfKind;
   /** Such as `the FE on 10.0.0.1`. */
   readonly nodeText: string;
@@ -37,10 +37,10 @@ const compiledConf = (kind: ConfKind, release: string, env = {}): ReadonlyMap<st
  * @returns null if no entry is needed
  */
 export function importConf(
-  found: FoundSettings,
+  node: NodeSettings,
   context: Pick<HostImportContext, 'release' | 'addNote'>,
 ): ConfEntries | null {
-  const { kind, settings, isDefault = () => false } = found;
+  const { kind, settings, isDefault = () => false } = node;
   const compiled = compiledConf(kind, context.release);
 
   const changed = Object.entries(settings).filter(([name, value]) =>
@@ -52,28 +52,28 @@ export function importConf(
 
   const leftOut = changed.filter(line => !kept.includes(line));
   for (const [name, value] of leftOut) {
-    const advice = adviceForLostLine(name, value, found);
-    if (advice !== null) context.addNote(`\`${name}\` of ${found.nodeText} was left out. ${advice}`);
+    const advice = adviceForLostLine(name, value, node);
+    if (advice !== null) context.addNote(`\`${name}\` of ${node.nodeText} was left out. ${advice}`);
   }
 
-  const replaced = replacedValues(found, context.release, Object.fromEntries(kept));
+  const replaced = replacedValues(node, context.release, Object.fromEntries(kept));
   if (replaced.length > 0)
     context.addNote(
       `the compiled ${kind}.conf changes ${replaced.join(', ')}. To keep a value, write it under \`${kind}_conf\``,
     );
 
-  const entries = kept.map(([name, value]) => [name, typedValue(inNewHome(value, found))]);
+  const entries = kept.map(([name, value]) => [name, typedValue(inNewHome(value, node))]);
   return entries.length === 0 ? null : Object.fromEntries(entries);
 }
 
 /** A path in the folder of the old installation is at the same place in the container's. */
-const inNewHome = (value: string, { starRocksHome }: FoundSettings): string =>
+const inNewHome = (value: string, { starRocksHome }: NodeSettings): string =>
   starRocksHome !== undefined && value.startsWith(`${starRocksHome}/`)
     ? `\${STARROCKS_HOME}${value.slice(starRocksHome.length)}`
     : value;
 
 /** Returns `name old → new` for each value that the compiler chooses otherwise, and that cluster.yaml may set. */
-const replacedValues = ({ kind, settings }: FoundSettings, release: string, kept: SettingValues): string[] =>
+const replacedValues = ({ kind, settings }: NodeSettings, release: string, kept: SettingValues): string[] =>
   [...compiledConf(kind, release)].flatMap(([name, ours]) => {
     const theirs = settings[name] ?? settingDefault(kind, name, release) ?? 'default';
     const isReplaced = theirs !== ours && !(name in kept) && whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined;
@@ -88,7 +88,7 @@ const CARRIED_ELSEWHERE =
 function adviceForLostLine(
   name: string,
   value: string,
-  { kind, starRocksHome = `/opt/starrocks/${kind}` }: FoundSettings,
+  { kind, starRocksHome = `/opt/starrocks/${kind}` }: NodeSettings,
 ): string | null {
   if (CARRIED_ELSEWHERE.test(name) || isStorageKey(name)) return null;
   if (value === '') return 'It is empty, which cluster.yaml cannot say';
@@ -129,41 +129,47 @@ const IS_OWN_GC_LOG = /^-Xlog:gc(?!\*?:(?!std))/;
  */
 export function importedJvmOptions(node: RunningNode, release: string): ImportedJvmOptions | null {
   const { kind, starRocksHome } = node;
-  const found = parseRunningNodeConf(node);
-  if (found === null) return null;
+  const conf = parseRunningNodeConf(node);
+  if (conf === null) return null;
 
-  const ours = jvmOptionsInConf(compiledConf(kind === 'fe' ? 'fe' : 'be', release, { STARROCKS_HOME: starRocksHome }));
-  const own = jvmOptionsInConf(found).filter(option => !ours.includes(option) && !WRITES_JVM_LOG.test(option));
-  const gcLogs = jvmOptionsInConf(found).filter(option => IS_OWN_GC_LOG.test(option));
-  const collectors = own.filter(option => kind === 'fe' && /^-XX:\+Use\w+GC$/.test(option));
-  const further = own.filter(option => !collectors.includes(option) && !(kind === 'fe' && option.startsWith('-Xmx')));
+  const written = jvmOptionsInConf(conf);
+  const compiled = jvmOptionsInConf(
+    compiledConf(kind === 'fe' ? 'fe' : 'be', release, { STARROCKS_HOME: starRocksHome }),
+  );
+  const custom = written.filter(option => !compiled.includes(option) && !WRITES_JVM_LOG.test(option));
+  const gcLogs = written.filter(option => IS_OWN_GC_LOG.test(option));
+  const collectors = custom.filter(option => kind === 'fe' && /^-XX:\+Use\w+GC$/.test(option));
+  const isFeHeap = (option: string): boolean => kind === 'fe' && option.startsWith('-Xmx');
+  const further = custom.filter(option => !collectors.includes(option) && !isFeHeap(option));
 
   const plain = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
   // StarRocks' start scripts split the options at each space.
   const spacedNames = plain.filter(option => /\s/.test(option)).map(option => option.replace(/[=\s].*/s, ''));
-  const open = plain.filter(option => !/\s/.test(option)).map(option => option.replaceAll("'", ''));
+  const candidates = plain.filter(option => !/\s/.test(option)).map(option => option.replaceAll("'", ''));
+
   const java = javaVersionOf(release);
-  const wrong = new Map(
-    jvmOptionProblems(open, java)
+  const problemsByOption = new Map(
+    jvmOptionProblems(candidates, java)
       // Keep an option that no known Java version has, because it may belong to the JVM of a custom image.
-      .filter(objection => objection.kind !== 'strange')
-      .map(objection => [objection.option, objection] as const),
+      .filter(problem => problem.kind !== 'strange')
+      .map(problem => [problem.option, problem] as const),
   );
-  const options = [...new Set(open.flatMap(option => wrong.get(option)?.replacements ?? [option]))];
+  const options = [...new Set(candidates.flatMap(option => problemsByOption.get(option)?.replacements ?? [option]))];
+
   return {
-    heapMib: heapMib(found),
+    heapMib: heapMib(conf),
     options: options.join(' '),
     omissionNotes: [
       ...(plain.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
       ...(spacedNames.length > 0 ? [`were left out, because they hold a space: ${spacedNames.join(' ')}`] : []),
       ...collectors.map(option => `had ${option}, and the compiler chooses G1`),
       ...gcLogs.map(option => `had ${option}, and the compiler chooses its own GC log`),
-      ...unsupportedOptionNotes([...wrong.values()], java),
+      ...unsupportedOptionNotes([...problemsByOption.values()], java),
     ],
   };
 }
 
-function unsupportedOptionNotes(wrong: readonly JvmOptionProblem[], java: number): string[] {
-  const names = wrong.filter(({ replacements }) => replacements.length === 0).map(({ option }) => option);
+function unsupportedOptionNotes(problems: readonly JvmOptionProblem[], java: number): string[] {
+  const names = problems.filter(({ replacements }) => replacements.length === 0).map(({ option }) => option);
   return names.length === 0 ? [] : [`were left out, because Java ${java} does not have them: ${names.join(' ')}`];
 }

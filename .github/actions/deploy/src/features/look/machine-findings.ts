@@ -22,8 +22,8 @@ type ReachedMachines = readonly (readonly [address: string, machine: MachineInve
 
 /** Returns everything that is wrong or risky on the machines themselves. */
 export function machineFindings(machines: InventoryByAddress): AssessmentFinding[] {
-  const reached = Object.entries(machines).flatMap(([address, one]) =>
-    one.known ? [[address, one.value] as const] : [],
+  const reached = Object.entries(machines).flatMap(([address, machine]) =>
+    machine.known ? [[address, machine.value] as const] : [],
   );
   return [
     ...metadataDiskFindings(reached),
@@ -35,49 +35,52 @@ export function machineFindings(machines: InventoryByAddress): AssessmentFinding
 
 const metadataDiskFindings = (reached: ReachedMachines): AssessmentFinding[] =>
   reached.flatMap(([address, { nodes }]) =>
-    nodes.flatMap(({ metadataFolder }) =>
-      metadataFolder === null
-        ? []
-        : findingsOfHealthChecks(
-            judgeHealth('fe', { ...unreadNodeFacts(address), disks: knownValue([metadataFolder]) }),
-          ),
-    ),
+    nodes.flatMap(({ metadataFolder }) => {
+      if (metadataFolder === null) return [];
+
+      const facts = { ...unreadNodeFacts(address), disks: knownValue([metadataFolder]) };
+      return findingsOfHealthChecks(judgeHealth('fe', facts));
+    }),
   );
+
+interface KernelCheck extends Omit<AssessmentFinding, 'level'> {
+  readonly applies: (facts: SettingValues) => boolean;
+}
 
 /**
  * Checks for operating system conditions that can kill or stall StarRocks, according to its documentation
  * (environment_configurations.md).
  */
-const KERNEL_CHECKS: readonly (readonly [
-  code: string,
-  is: (facts: SettingValues) => boolean,
-  text: string,
-  todo: string,
-])[] = [
-  [
-    'oom-kills',
-    facts => !['', '?', undefined].includes(facts['last_oom_kill']),
-    'The kernel killed processes to free memory',
-    'dmesg names them.',
-  ],
-  ['swap', facts => Number(facts['swap_kib']) > 0, 'Swap is used', 'sudo swapoff -a, and take it out of /etc/fstab.'],
-  [
-    'huge-pages',
-    facts => facts['huge_pages']?.includes('[always]') === true,
-    'Transparent huge pages are set to always',
-    `echo madvise | sudo tee ${HUGE_PAGES_FILE}`,
-  ],
-  [
-    'clock',
-    facts => facts['clock_synchronised'] === 'no',
-    'The clock is not synchronised',
-    'FEs stop when clocks differ by 5 s.',
-  ],
+const KERNEL_CHECKS: readonly KernelCheck[] = [
+  {
+    code: 'oom-kills',
+    applies: facts => !['', '?', undefined].includes(facts['last_oom_kill']),
+    text: 'The kernel killed processes to free memory',
+    todo: 'dmesg names them.',
+  },
+  {
+    code: 'swap',
+    applies: facts => Number(facts['swap_kib']) > 0,
+    text: 'Swap is used',
+    todo: 'sudo swapoff -a, and take it out of /etc/fstab.',
+  },
+  {
+    code: 'huge-pages',
+    applies: facts => facts['huge_pages']?.includes('[always]') === true,
+    text: 'Transparent huge pages are set to always',
+    todo: `echo madvise | sudo tee ${HUGE_PAGES_FILE}`,
+  },
+  {
+    code: 'clock',
+    applies: facts => facts['clock_synchronised'] === 'no',
+    text: 'The clock is not synchronised',
+    todo: 'FEs stop when clocks differ by 5 s.',
+  },
 ];
 
 const kernelFindings = (reached: ReachedMachines): AssessmentFinding[] =>
-  KERNEL_CHECKS.flatMap(([code, is, text, todo]) => {
-    const hosts = reached.flatMap(([address, { probeFactsByName }]) => (is(probeFactsByName) ? [address] : []));
+  KERNEL_CHECKS.flatMap(({ code, applies, text, todo }) => {
+    const hosts = reached.flatMap(([address, { probeFactsByName }]) => (applies(probeFactsByName) ? [address] : []));
     return hosts.length === 0 ? [] : [warningFinding(code, `${text} on ${addressRangeText(hosts)}.`, todo)];
   });
 
@@ -93,28 +96,27 @@ const COMPARED_FACTS = [
 ];
 
 function differenceFindings(reached: ReachedMachines): AssessmentFinding[] {
-  const facts = new Map(
+  const factsByMachine = new Map(
     reached.map(([address, machine]) => [
       address,
       Object.fromEntries(COMPARED_FACTS.map(name => [name, machine.probeFactsByName[name] ?? '?'])),
     ]),
   );
-  const nodes = (kind: RunningNode['kind']): Map<string, SettingValues> =>
+  const settingsByNode = (kind: RunningNode['kind']): Map<string, SettingValues> =>
     new Map(
       reached.flatMap(([address, machine]) =>
         machine.nodes.filter(node => node.kind === kind).map(node => [address, settingsOf(node)] as const),
       ),
     );
+
+  const findings = (code: string, subject: string, settings: ReadonlyMap<string, SettingValues>) =>
+    differingSettings(settings).map(setting =>
+      warningFinding(code, `${subject} differ in ${differingSettingText(setting)}`),
+    );
   return [
-    ...differingSettings(facts).map(one =>
-      warningFinding('machines-differ', `Machines differ in ${differingSettingText(one)}`),
-    ),
-    ...differingSettings(nodes('fe')).map(one =>
-      warningFinding('fe-settings', `FEs differ in ${differingSettingText(one)}`),
-    ),
-    ...differingSettings(nodes('be')).map(one =>
-      warningFinding('be-settings', `BEs differ in ${differingSettingText(one)}`),
-    ),
+    ...findings('machines-differ', 'Machines', factsByMachine),
+    ...findings('fe-settings', 'FEs', settingsByNode('fe')),
+    ...findings('be-settings', 'BEs', settingsByNode('be')),
   ];
 }
 
@@ -135,12 +137,14 @@ const parseJvmOptions = (line: string): SettingValues =>
   );
 
 function noContainerFindings(reached: ReachedMachines): AssessmentFinding[] {
-  const plain = reached.flatMap(([address, { nodes }]) =>
+  const bareNodes = reached.flatMap(([address, { nodes }]) =>
     nodes.filter(({ container }) => container === null).map(node => ({ ...node, address })),
   );
-  const [first] = plain;
+  const [first] = bareNodes;
   if (first === undefined) return [];
+
+  const hosts = addressRangeText(bareNodes.map(({ address }) => address));
   const how = first.systemdUnit === '' ? 'started by hand or by StarGo' : `by ${first.systemdUnit}`;
-  const text = `${plural(plain.length, 'node')} run without a container on ${addressRangeText(plain.map(({ address }) => address))}, such as ${first.starRocksHome} (${how}).`;
+  const text = `${plural(bareNodes.length, 'node')} run without a container on ${hosts}, such as ${first.starRocksHome} (${how}).`;
   return [warningFinding('no-container', text)];
 }

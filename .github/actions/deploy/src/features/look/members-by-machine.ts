@@ -15,24 +15,26 @@ export interface MachineMembers {
 
 /** Groups the cluster's nodes by machine. Machines with an FE come first, and each group is sorted by address. */
 export function membersByMachine({ frontends, backends, compute_nodes }: Nodes): MachineMembers[] {
-  const all = [...frontends, ...backends, ...compute_nodes].map(({ host }) => host);
-  const machines = [...new Set(all)].map(address => ({
+  const addresses = [...frontends, ...backends, ...compute_nodes].map(({ host }) => host);
+  const machines = [...new Set(addresses)].map(address => ({
     address,
     frontend: frontends.find(({ host }) => host === address) ?? null,
     backends: backends.filter(({ host }) => host === address),
     compute_nodes: compute_nodes.filter(({ host }) => host === address),
   }));
+
   const rank = ({ frontend }: MachineMembers): number => (frontend === null ? 1 : 0);
   return machines.sort((a, b) => rank(a) - rank(b) || compareAddresses(a.address, b.address));
 }
 
 /** Maps each StarRocks release that runs in the cluster to the addresses of the machines that run it. */
 export function hostsByRelease({ frontends, backends, compute_nodes }: Nodes): Map<string, string[]> {
-  const found = new Map<string, string[]>();
+  const hosts = new Map<string, string[]>();
   for (const { version, host } of [...frontends, ...backends, ...compute_nodes]) {
     if (version === null) continue;
+
     const release = releaseWithoutBuild(version);
-    found.set(release, [...new Set([...(found.get(release) ?? []), host])]);
+    hosts.set(release, [...new Set([...(hosts.get(release) ?? []), host])]);
   }
-  return found;
+  return hosts;
 }

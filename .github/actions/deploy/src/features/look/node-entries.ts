@@ -20,7 +20,12 @@ import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import { toConfSyntax } from '../../planner/world/settings/conf-values.ts';
 import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
-import { containerPathToHostPath, type HostImportContext, parseRunningNodeConf } from './import-context.ts';
+import {
+  backendDiskPaths,
+  containerPathToHostPath,
+  type HostImportContext,
+  parseRunningNodeConf,
+} from './import-context.ts';
 import { importConf, importedJvmOptions } from './imported-conf.ts';
 
 export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
@@ -32,22 +37,25 @@ const DEFAULT_META = '/data/fe/meta';
 export function importedFeSettings(source: HostImportContext): Partial<HostYamlInput> {
   const { machine, inventory, addNote } = source;
   if (machine.frontend === null) return { fe: 'none' };
-  const who = `the FE on ${machine.address}`;
+
+  const nodeText = `the FE on ${machine.address}`;
   const node = inventory?.nodes.find(({ kind }) => kind === 'fe');
   const settings = frontendSettings(source, node);
   const isDefault = (name: string, value: string): boolean =>
     isFeDefault(source.cluster.fe_setting_aliases[name] ?? name, value, source.release) === true;
   const conf =
-    settings &&
-    importConf({ kind: 'fe', nodeText: who, settings, starRocksHome: node?.starRocksHome, isDefault }, source);
+    settings && importConf({ kind: 'fe', nodeText, settings, starRocksHome: node?.starRocksHome, isDefault }, source);
+
   const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
-  for (const left of jvm?.omissionNotes ?? []) addNote(`JVM options of ${who} ${left}`);
-  const usual =
-    (machine.backends.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE) / 2 ** 20;
+  for (const omission of jvm?.omissionNotes ?? []) addNote(`JVM options of ${nodeText} ${omission}`);
+
+  const defaultHeapBytes =
+    machine.backends.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE;
+  const hasOwnHeap = jvm !== null && jvm.heapMib !== defaultHeapBytes / 2 ** 20;
   return {
     ...(machine.frontend.role === 'OBSERVER' ? { fe: 'observer' } : {}),
-    ...(node === undefined ? {} : metadataEntry(node, who, source)),
-    ...(jvm === null || jvm.heapMib === usual ? {} : { resources: { fe_heap: `${jvm.heapMib}M` } }),
+    ...(node === undefined ? {} : metadataEntry(node, nodeText, source)),
+    ...(hasOwnHeap ? { resources: { fe_heap: `${jvm.heapMib}M` } } : {}),
     ...(conf === null ? {} : { fe_conf: conf }),
     ...(jvm === null || jvm.options === '' ? {} : { fe_java_options: jvm.options }),
   };
@@ -63,8 +71,9 @@ function frontendSettings(source: HostImportContext, node: RunningNode | undefin
   const running = Object.entries(answer?.known === true ? answer.value : {});
   const lines = parseRunningNodeConf(node);
   if (lines === null) return answer?.known === true ? reportedSettings(running, source) : null;
-  const present = (name: string): string => cluster.fe_setting_aliases[name] ?? name;
-  const written = new Set([...lines.keys()].map(present));
+
+  const currentName = (name: string): string => cluster.fe_setting_aliases[name] ?? name;
+  const written = new Set([...lines.keys()].map(currentName));
   const unwritten = running.filter(
     ([name, value]) =>
       !written.has(name) &&
@@ -79,6 +88,7 @@ function frontendSettings(source: HostImportContext, node: RunningNode | undefin
       `the FE on ${machine.address} runs with ${changes}, which fe.conf lacks: unless that is the default of ${release}, its next restart forgets it`,
     );
   }
+
   return Object.fromEntries(lines);
 }
 
@@ -87,29 +97,32 @@ function reportedSettings(
   { release, addNote }: HostImportContext,
 ): SettingValues {
   // Leave out settings that an FE derives from its machine at each start: cluster.yaml needs none of them.
-  const all = running
+  const settings = running
     .filter(([name]) => !isFeDefaultMachineDependent(name))
-    .map(([name, value]) => ({ name, value, defaultValue: isFeDefault(name, value, release) }));
-  const unclear = all.filter(({ defaultValue }) => defaultValue === null).map(({ name }) => name);
+    .map(([name, value]) => ({ name, value, isDefault: isFeDefault(name, value, release) }));
+
+  const unclear = settings.filter(({ isDefault }) => isDefault === null).map(({ name }) => name);
   if (unclear.length > 0)
     addNote(`the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`);
-  return Object.fromEntries(
-    all.filter(({ defaultValue }) => defaultValue === false).map(({ name, value }) => [name, toConfSyntax(value)]),
-  );
+
+  const changed = settings.filter(({ isDefault }) => isDefault === false);
+  return Object.fromEntries(changed.map(({ name, value }) => [name, toConfSyntax(value)]));
 }
 
 function metadataEntry(
   { metadataFolder, container }: RunningNode,
-  who: string,
+  nodeText: string,
   source: HostImportContext,
 ): Partial<HostYamlInput> {
   const { addNote } = source;
   if (metadataFolder === null) return {};
+
   const path = containerPathToHostPath(metadataFolder.path, container);
   if (path === null) {
-    addNote(`the metadata of ${who} is inside its container, and is lost with it`);
+    addNote(`the metadata of ${nodeText} is inside its container, and is lost with it`);
     return {};
   }
+
   const folder = path.endsWith(DEFAULT_META) ? path.slice(0, -DEFAULT_META.length) : '';
   if (folder === DEFAULT_DEPLOY_DIR) return {};
   return folder === '' || isInTheWayOfData(folder, source) ? { folders: { fe_meta: path } } : { deploy_dir: folder };
@@ -119,17 +132,16 @@ function metadataEntry(
  * Whether `folder` cannot become `deploy_dir`, because a BE keeps its data inside it at a path that the compiler would
  * then refuse.
  */
-function isInTheWayOfData(folder: string, { machine, cluster, inventory }: HostImportContext): boolean {
-  const paths = machine.backends.flatMap(({ id }) => {
-    const disks = cluster.disks[id];
-    return disks?.known === true ? disks.value.map(({ path }) => path) : [];
-  });
-  return (inventory?.nodes ?? [])
+function isInTheWayOfData(folder: string, source: HostImportContext): boolean {
+  const { machine, inventory } = source;
+  const diskPaths = backendDiskPaths(source);
+  const hostPaths = (inventory?.nodes ?? [])
     .filter(({ kind }) => kind === 'be')
-    .flatMap(({ container }) => paths.flatMap(path => containerPathToHostPath(path, container) ?? []))
-    .some(
-      path => path.startsWith(`${folder}/`) && (machine.backends.length > 1 || !path.startsWith(`${folder}/data/be/`)),
-    );
+    .flatMap(({ container }) => diskPaths.flatMap(path => containerPathToHostPath(path, container) ?? []));
+
+  const isAllowedInside = (path: string): boolean =>
+    machine.backends.length <= 1 && path.startsWith(`${folder}/data/be/`);
+  return hostPaths.some(path => path.startsWith(`${folder}/`) && !isAllowedInside(path));
 }
 
 /** Where the compiler puts the data of the first BE, below `deploy_dir`. */
@@ -141,23 +153,36 @@ const DEFAULT_STORAGE = '/data/be/storage';
  */
 export function importedBeSettings(source: HostImportContext, deployDir: string): Partial<HostYamlInput> {
   const { machine, addNote } = source;
-  const all = machine.backends
+  const backends = machine.backends
     .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
     .map(row => backendFacts(row, source));
-  const [first] = all;
+  const [first] = backends;
   if (first === undefined) return { be: 'none' };
+
   const jvm = first.node === undefined ? null : importedJvmOptions(first.node, source.release);
-  for (const left of jvm?.omissionNotes ?? []) addNote(`JVM options of the BE on ${machine.address} ${left}`);
-  const instances = all.map(one => instanceEntry(one, source));
-  const [own = {}] = instances;
-  const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
-  if (all.length > 1) return { be: { count: all.length, instances: instances.map(withExplicitPorts) }, ...further };
-  const { storage, mem_limit, cpuset, memory_nodes, ports, be_conf } = own;
-  const usual = `${machine.frontend === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE}%`;
-  const isUsual = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
+  for (const omission of jvm?.omissionNotes ?? []) addNote(`JVM options of the BE on ${machine.address} ${omission}`);
+  const javaOptions = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
+
+  const instances = backends.map(backend => instanceEntry(backend, source));
+  if (instances.length > 1)
+    return { be: { count: instances.length, instances: instances.map(withExplicitPorts) }, ...javaOptions };
+
+  const [instance = {}] = instances;
+  return { ...singleBackendSettings(instance, machine, deployDir), ...javaOptions };
+}
+
+/** Returns the short form for a machine's only BE, which leaves out the compiler's defaults. */
+function singleBackendSettings(
+  { storage, mem_limit, cpuset, memory_nodes, ports, be_conf }: BeInstanceYamlInput,
+  machine: HostImportContext['machine'],
+  deployDir: string,
+): Partial<HostYamlInput> {
+  const defaultLimit = `${machine.frontend === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE}%`;
+  const hasDefaultStorage = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
+
   const be = {
-    ...(storage === undefined || isUsual ? {} : { storage }),
-    ...(mem_limit === undefined || mem_limit === usual ? {} : { mem_limit }),
+    ...(storage === undefined || hasDefaultStorage ? {} : { storage }),
+    ...(mem_limit === undefined || mem_limit === defaultLimit ? {} : { mem_limit }),
     ...(cpuset === undefined ? {} : { cpuset }),
     ...(memory_nodes === undefined ? {} : { memory_nodes }),
   };
@@ -165,7 +190,6 @@ export function importedBeSettings(source: HostImportContext, deployDir: string)
     ...(Object.keys(be).length === 0 ? {} : { be }),
     ...(ports === undefined ? {} : { ports }),
     ...(be_conf === undefined ? {} : { be_conf }),
-    ...further,
   };
 }
 
@@ -179,37 +203,42 @@ interface BackendFacts {
 }
 
 function backendFacts(row: BackendRow, { cluster, inventory }: HostImportContext): BackendFacts {
-  const node = inventory?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
+  const node = inventory?.nodes.find(
+    candidate => candidate.kind === 'be' && heartbeatPort(candidate) === row.heartbeat_port,
+  );
   const conf = parseRunningNodeConf(node);
   const confFileSettings = conf === null ? null : Object.fromEntries(conf);
+
   // Only a running BE reports its settings.
-  const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
-  return { row, node, confFileSettings, nonDefaultSettings: told ?? confFileSettings };
+  const reported = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
+  return { row, node, confFileSettings, nonDefaultSettings: reported ?? confFileSettings };
 }
 
 const heartbeatPort = (node: RunningNode): number =>
   Number(parseRunningNodeConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
 
-function instanceEntry(one: BackendFacts, source: HostImportContext): BeInstanceYamlInput {
+function instanceEntry(backend: BackendFacts, source: HostImportContext): BeInstanceYamlInput {
   const { cluster, addNote } = source;
-  const { row, nonDefaultSettings } = one;
-  const who = `the BE on ${row.host}`;
-  if (nonDefaultSettings === null) addNote(`the memory limit and the settings of ${who} are not known`);
+  const { row, node, nonDefaultSettings, confFileSettings } = backend;
+  const nodeText = `the BE on ${row.host}`;
+  if (nonDefaultSettings === null) addNote(`the memory limit and the settings of ${nodeText} are not known`);
+
   const disks = cluster.disks[row.id];
-  if (disks?.known !== true) addNote(`the storage folders of ${who} are not known`);
-  const all = disks?.known === true ? inConfOrder(disks.value, one) : [];
-  const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, addNote));
-  const ports = nonDefaultPorts(one, addNote);
+  if (disks?.known !== true) addNote(`the storage folders of ${nodeText} are not known`);
+  const orderedDisks = disks?.known === true ? inConfOrder(disks.value, backend) : [];
+  const [first, ...more] = orderedDisks.flatMap(disk => storageEntry(disk, backend, addNote));
+  const ports = nonDefaultPorts(backend, addNote);
+
   // The storage folders come from the BE's disks.
-  const { storage_root_path: _, ...settings } = one.confFileSettings ?? nonDefaultSettings ?? {};
+  const { storage_root_path: _, ...settings } = confFileSettings ?? nonDefaultSettings ?? {};
   const conf =
-    nonDefaultSettings &&
-    importConf({ kind: 'be', nodeText: who, settings, starRocksHome: one.node?.starRocksHome }, source);
+    nonDefaultSettings && importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
     ...(nonDefaultSettings === null ? {} : { mem_limit: nonDefaultSettings['mem_limit'] ?? '90%' }),
-    ...(one.node?.cpuset ? { cpuset: one.node.cpuset } : {}),
-    ...(one.node?.memory_nodes ? { memory_nodes: one.node.memory_nodes } : {}),
+    ...(node?.cpuset ? { cpuset: node.cpuset } : {}),
+    ...(node?.memory_nodes ? { memory_nodes: node.memory_nodes } : {}),
     ...(Object.keys(ports).length === 0 ? {} : { ports }),
     ...(conf === null ? {} : { be_conf: conf }),
   };
@@ -232,8 +261,8 @@ const writtenFolders = ({
 /**
  * Sorts a BE's disks into the order of its conf file, because a deploy identifies storage folders by their position.
  */
-function inConfOrder(disks: readonly StorageDisk[], one: BackendFacts): StorageDisk[] {
-  const written = writtenFolders(one).map(({ path }) => path);
+function inConfOrder(disks: readonly StorageDisk[], backend: BackendFacts): StorageDisk[] {
+  const written = writtenFolders(backend).map(({ path }) => path);
   const position = ({ path }: StorageDisk): number => (written.includes(path) ? written.indexOf(path) : written.length);
   return disks.toSorted((a, b) => position(a) - position(b) || (a.path < b.path ? -1 : 1));
 }
@@ -244,8 +273,8 @@ const DEFAULT_PORTS: BePortsYamlInput = Object.fromEntries(bePortNames.map(name 
  * Writes out all ports of each BE after the first one on a machine, even default ones. Otherwise the compiler would
  * assign new ports to these BEs.
  */
-const withExplicitPorts = (one: BeInstanceYamlInput, index: number): BeInstanceYamlInput =>
-  index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
+const withExplicitPorts = (instance: BeInstanceYamlInput, index: number): BeInstanceYamlInput =>
+  index === 0 ? instance : { ...instance, ports: { ...DEFAULT_PORTS, ...instance.ports } };
 
 /** Returns the ports that a BE or CN uses. `row` lacks the starlet_port, so the caller passes it as `starlet`. */
 const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): BePortsYamlInput => ({
@@ -262,32 +291,37 @@ function nonDefaultPorts(
   note: HostImportContext['addNote'],
 ): BePortsYamlInput {
   if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
+
   const ports = runningPorts(row, nonDefaultSettings?.['starlet_port']);
-  const other = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
-  return Object.fromEntries(other.map(name => [name, ports[name]]));
+  const changed = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
+  return Object.fromEntries(changed.map(name => [name, ports[name]]));
 }
 
 function storageEntry(
   { path, medium }: StorageDisk,
-  one: BackendFacts,
+  backend: BackendFacts,
   note: HostImportContext['addNote'],
 ): StorageFolderYamlInput[] {
-  const { row, node } = one;
+  const { row, node } = backend;
   if (node === undefined) {
     note(
       `the BE on ${row.host} stores in ${path}: write the folder of the machine as be.storage, if it has another name there`,
     );
     return [];
   }
-  const there = containerPathToHostPath(path, node.container);
-  if (there === null) {
+
+  const hostPath = containerPathToHostPath(path, node.container);
+  if (hostPath === null) {
     note(`the folder ${path} of the BE on ${row.host} is inside its container, and is lost with it`);
     return [];
   }
-  const isSsd = medium === null ? writtenFolders(one).find(folder => folder.path === path)?.isSsd : medium === 'SSD';
-  if (isSsd === undefined && one.confFileSettings === null)
-    note(`the medium of ${there} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
-  return [{ path: there, ...(isSsd === true && { medium: 'SSD' }) }];
+
+  const isSsd =
+    medium === null ? writtenFolders(backend).find(folder => folder.path === path)?.isSsd : medium === 'SSD';
+  if (isSsd === undefined && backend.confFileSettings === null)
+    note(`the medium of ${hostPath} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
+
+  return [{ path: hostPath, ...(isSsd === true && { medium: 'SSD' }) }];
 }
 
 /** Returns the cluster.yaml settings that describe a machine's CN. cluster.yaml allows only one CN on each machine. */
@@ -295,29 +329,32 @@ export function importedCnSettings(source: HostImportContext): Partial<HostYamlI
   const { machine, inventory, addNote } = source;
   const [row, ...others] = machine.compute_nodes;
   if (row === undefined) return {};
+
   for (const { heartbeat_port } of others)
     addNote(
       `the CN ${hostPort(machine.address, heartbeat_port)} has no place in cluster.yaml: a machine has one compute node`,
     );
+
   const node = inventory?.nodes.find(({ kind }) => kind === 'cn');
   const conf = parseRunningNodeConf(node);
   if (conf === null) addNote(`the memory limit and the cache of the CN on ${machine.address} are not known`);
-  const is = runningPorts(row, conf?.get('starlet_port'));
-  // If the machine also has a BE, write out even the CN's default ports. Otherwise the compiler would assign new ones.
-  const named = bePortNames.filter(
-    name => (is[name] ?? 0) > 0 && (machine.backends.length > 0 || is[name] !== defaultPort(name)),
-  );
-  const ports = Object.fromEntries(named.map(name => [name, is[name]]));
 
-  const who = `the CN on ${machine.address}`;
+  const usedPorts = runningPorts(row, conf?.get('starlet_port'));
+  // If the machine also has a BE, write out even the CN's default ports. Otherwise the compiler would assign new ones.
+  const portNames = bePortNames.filter(
+    name => (usedPorts[name] ?? 0) > 0 && (machine.backends.length > 0 || usedPorts[name] !== defaultPort(name)),
+  );
+  const ports = Object.fromEntries(portNames.map(name => [name, usedPorts[name]]));
+
+  const nodeText = `the CN on ${machine.address}`;
   const { mem_limit, storage_root_path: cache, ...settings } = Object.fromEntries(conf ?? []);
   if (cache !== undefined && !cache.startsWith(`${node?.starRocksHome}/`))
-    addNote(`${who} keeps its cache in ${cache}: write the folders on the machine as \`cn.cache\``);
-  const be_conf =
-    conf && importConf({ kind: 'be', nodeText: who, settings, starRocksHome: node?.starRocksHome }, source);
+    addNote(`${nodeText} keeps its cache in ${cache}: write the folders on the machine as \`cn.cache\``);
+  const be_conf = conf && importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+
   const cn = {
     ...(mem_limit === undefined ? {} : { mem_limit }),
-    ...(named.length === 0 ? {} : { ports }),
+    ...(portNames.length === 0 ? {} : { ports }),
     ...(be_conf === null ? {} : { be_conf }),
   };
   return { cn: Object.keys(cn).length === 0 ? true : cn, ...(node && jvmOptionsOfComputeNode(node, source)) };
@@ -330,7 +367,8 @@ function jvmOptionsOfComputeNode(
 ): Partial<HostYamlInput> {
   const { options = '', omissionNotes = [] } = importedJvmOptions(node, release) ?? {};
   const note = (text: string) => addNote(`JVM options of the CN on ${machine.address} ${text}`);
-  for (const left of omissionNotes) note(left);
+  for (const omission of omissionNotes) note(omission);
+
   if (options === '') return {};
   if (machine.backends.length === 0) return { be_java_options: options };
 

@@ -12,29 +12,29 @@ function frontendSettings({ fe_settings }: ClusterSurvey, host: string | undefin
   return settings?.known === true ? settings.value : undefined;
 }
 
-/** Returns what the health checks find of each FE, as far as a survey has their facts. */
+/** Returns the results of the health checks for each FE, as far as a survey has their facts. */
 export function healthOfFrontends(survey: ClusterSurvey): JudgedCheck[][] {
   const leader = survey.has_leader ? leaderRow(survey.frontends) : undefined;
-  const ofLeader = frontendSettings(survey, leader?.host);
+  const leaderSettings = frontendSettings(survey, leader?.host);
   return survey.frontends.map(row =>
     judgeHealth('fe', {
       ...unreadNodeFacts(row.host),
-      runningSettingValue: healthSettingReader(frontendSettings(survey, row.host), ofLeader),
+      runningSettingValue: healthSettingReader(frontendSettings(survey, row.host), leaderSettings),
       journal: journalOf(row, leader),
     }).filter(({ wasNotAsked }) => !wasNotAsked),
   );
 }
 
-/** Returns what the health checks find of the disks that the BE uses. */
+/** Returns the results of the health checks for the disks that the BE uses. */
 export function healthOfBackend(survey: ClusterSurvey, { id, host }: BackendRow): JudgedCheck[] {
   const { frontends, be_settings } = survey;
   const answer = survey.disks[id];
   if (answer?.known !== true) return [];
 
-  const ofLeader = frontendSettings(survey, leaderRow(frontends)?.host);
+  const leaderSettings = frontendSettings(survey, leaderRow(frontends)?.host);
   return judgeHealth('be', {
     ...unreadNodeFacts(host),
-    runningSettingValue: healthSettingReader(be_settings.known ? be_settings.value[id] : undefined, ofLeader),
+    runningSettingValue: healthSettingReader(be_settings.known ? be_settings.value[id] : undefined, leaderSettings),
     disks: disksInBytes(answer.value.filter(({ state }) => state === 'ONLINE')),
   }).filter(({ wasNotAsked }) => !wasNotAsked);
 }
@@ -42,8 +42,10 @@ export function healthOfBackend(survey: ClusterSurvey, { id, host }: BackendRow)
 function disksInBytes(shown: readonly Readonly<Record<'path' | 'free' | 'total', string>>[]): NodeFacts['disks'] {
   const disks: FolderDisk[] = [];
   for (const { path, free, total } of shown) {
-    const [free_bytes, total_bytes] = [parseStarRocksByteSize(free), parseStarRocksByteSize(total)];
+    const free_bytes = parseStarRocksByteSize(free);
+    const total_bytes = parseStarRocksByteSize(total);
     if (free_bytes === null || !total_bytes) return unknownWithReason(`the leader shows no size for ${path}`);
+
     disks.push({ path, free_bytes, total_bytes });
   }
   return knownValue(disks);
