@@ -15,10 +15,11 @@ interface Batch {
 export function withBatchedReads(sql: SqlConnection): SqlConnection {
   const { queryTogether } = sql;
   if (queryTogether === undefined) return sql;
-  let open: Batch | null = null;
+
+  let openBatch: Batch | null = null;
   const send = async (statements: readonly string[]): Promise<SqlRow[][] | null> => {
     await new Promise(resolve => setImmediate(resolve));
-    open = null;
+    openBatch = null;
     try {
       return statements.length > 1 ? await queryTogether(statements) : null;
     } catch (error) {
@@ -26,12 +27,13 @@ export function withBatchedReads(sql: SqlConnection): SqlConnection {
       return null;
     }
   };
+
   return {
     async query(statement) {
-      const statements = open?.statements ?? [];
-      open ??= { statements, answers: send(statements) };
-      const at = statements.push(statement) - 1;
-      return (await open.answers)?.[at] ?? sql.query(statement);
+      const statements = openBatch?.statements ?? [];
+      openBatch ??= { statements, answers: send(statements) };
+      const index = statements.push(statement) - 1;
+      return (await openBatch.answers)?.[index] ?? sql.query(statement);
     },
     close: () => sql.close(),
   };

@@ -1,5 +1,5 @@
 import type { Duplex, Readable } from 'node:stream';
-import { type Connection, createConnection, type Query } from 'mysql2';
+import { type Connection, createConnection } from 'mysql2';
 import { withDeadline } from '../../../base/async-limits.ts';
 import { createLogMasker } from '../../../base/safe-text/mask-logs.ts';
 import { redactText } from '../../../base/safe-text/redact.ts';
@@ -59,6 +59,7 @@ const LOGIN_METHOD_CODES: readonly unknown[] = ['AUTH_SWITCH_PLUGIN_ERROR', 'MYS
 function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
   if ('code' in error && LOGIN_METHOD_CODES.includes(error.code))
     return new SqlFailure('login-method', `The FE asks ${user} for a login method that this program does not support.`);
+
   const message = createLogMasker(secrets)(error.message);
   return 'sqlMessage' in error
     ? new SqlFailure(classifySqlError(error.message), `${STARROCKS_ANSWERS}${message}`, user)
@@ -72,7 +73,7 @@ const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
 const CHANGES_NOTHING = /^(?:(?:ADMIN )?SHOW |SELECT |DESC |USE |SET CATALOG |SET [a-z_]+ = )/;
 
 /** Sends the statements in one packet, and returns the rows of each. */
-function queryRows(connection: Connection, statements: readonly string[], asker: ErrorContext): Promise<SqlRow[][]> {
+function queryRows(connection: Connection, statements: readonly string[], context: ErrorContext): Promise<SqlRow[][]> {
   return new Promise((resolve, reject) => {
     // Do not quote the text: it may hold a secret that only the caller knows.
     if (!statements.every(statements.length === 1 ? isSingleStatement : isSelfContained))
@@ -80,14 +81,18 @@ function queryRows(connection: Connection, statements: readonly string[], asker:
         'several-statements',
         'A statement was not sent, because StarRocks could read it as several.',
       );
+
     const sql = statements.join('\n;');
-    const unreadable = (what: string) => reject(unreadableAnswerError(redactText(sql, asker.secrets), what));
+    const unreadable = (what: string) => reject(unreadableAnswerError(redactText(sql, context.secrets), what));
     const query = connection.query(sql, error => {
-      if (error !== null) return reject(toSqlFailure(error, asker));
+      if (error !== null) return reject(toSqlFailure(error, context));
       if (answers.length !== statements.length)
         return unreadable(answers.length > statements.length ? 'has several results' : 'has too few results');
-      if (answers.some(({ hasShortRow }, at) => hasShortRow && !statements[at]?.startsWith(STATEMENT_WITH_SHORT_ROWS)))
-        return unreadable('has a row with fewer values than columns');
+
+      const hasCutRow = answers.some(
+        ({ hasShortRow }, index) => hasShortRow && !statements[index]?.startsWith(STATEMENT_WITH_SHORT_ROWS),
+      );
+      if (hasCutRow) return unreadable('has a row with fewer values than columns');
       resolve(answers.map(({ rows }) => rows));
     });
     const answers = collectTextRows(query);
@@ -104,7 +109,7 @@ export async function logInOverStream(
   { user, password, queryTimeoutMs, transport = 'plain' }: SqlCredentials,
 ): Promise<InteractiveSqlConnection> {
   const secrets = password === null ? [] : [password];
-  const asker = { user, secrets };
+  const context = { user, secrets };
   const connection = createConnection({
     stream,
     user,
@@ -116,6 +121,7 @@ export async function logInOverStream(
     // Keep the cache of prepared statements tiny: none are used, and the default of 16,000 costs 1 ms per connection.
     maxPreparedStatements: 1,
   });
+
   const closed = new AbortController();
   const close = () => {
     connection.destroy();
@@ -124,11 +130,13 @@ export async function logInOverStream(
     // Fail any pending query: mysql2 would never settle it, and its timeout timer would keep the process alive.
     closed.abort();
   };
+
   // A channel may end without closing, and mysql2 would wait for its answer for ever.
   stream.once('end', () => stream.destroy());
   // Without this handler, an error at any time in the life of the connection would end the process.
   connection.on('error', () => undefined);
-  const limited = <T>(work: Promise<T>, what: string): Promise<T> =>
+
+  const withTimeLimit = <T>(work: Promise<T>, what: string): Promise<T> =>
     withDeadline(work, {
       limitMs: queryTimeoutMs,
       timeoutError: () => {
@@ -137,24 +145,27 @@ export async function logInOverStream(
       },
       abortSignals: [[closed.signal, () => new SqlFailure('closed', `This run closed the connection before ${what}.`)]],
     });
+
   try {
-    await limited(waitForLogin(connection, asker), 'the login');
+    await withTimeLimit(waitForLogin(connection, context), 'the login');
   } catch (error) {
     close();
     throw error;
   }
-  const name = (sql: string) => redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
+
+  const maskedText = (sql: string) => redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
   const send = async (statements: readonly string[], what: string): Promise<SqlRow[][]> => {
     if (!statements.every(sql => CHANGES_NOTHING.test(sql))) await confirmChangeOver(stream);
-    return limited(queryRows(connection, statements, asker), what);
+    return withTimeLimit(queryRows(connection, statements, context), what);
   };
+
   return {
     id: connection.threadId ?? 0,
     isClosed: () => stream.destroyed || stream.readableEnded,
-    query: async sql => (await send([sql], name(sql)))[0] ?? [],
+    query: async sql => (await send([sql], maskedText(sql)))[0] ?? [],
     queryTogether: statements => send(statements, `${statements.length} statements`),
-    ping: () => limited(sendPing(connection, asker), 'a ping'),
-    answer: sql => streamStatement({ connection, stream }, sql, onShortRow),
+    ping: () => withTimeLimit(sendPing(connection, context), 'a ping'),
+    answer: sql => streamStatement({ connection, stream }, sql),
     close,
   };
 }
@@ -177,16 +188,16 @@ export async function connectSql(
   }
 }
 
-function sendPing(connection: Connection, asker: ErrorContext): Promise<void> {
+function sendPing(connection: Connection, context: ErrorContext): Promise<void> {
   return new Promise((resolve, reject) => {
-    connection.ping(error => (error ? reject(toSqlFailure(error, asker)) : resolve()));
+    connection.ping(error => (error ? reject(toSqlFailure(error, context)) : resolve()));
   });
 }
 
-function waitForLogin(connection: Connection, asker: ErrorContext): Promise<void> {
+function waitForLogin(connection: Connection, context: ErrorContext): Promise<void> {
   return new Promise((resolve, reject) => {
     connection.once('connect', () => resolve());
-    connection.once('error', error => reject(toSqlFailure(error, asker)));
+    connection.once('error', error => reject(toSqlFailure(error, context)));
   });
 }
 
@@ -224,13 +235,11 @@ const toStatementError = (error: ServerError): Error =>
 
 /**
  * Sends a statement that the user has typed, without a time limit.
- * @param watch calls back when a row ends before its last column
  * @throws StatementError, SqlFailure if the connection ends
  */
 function streamStatement(
   { connection, stream }: { readonly connection: Connection; readonly stream: Duplex },
   sql: string,
-  watch: (query: Query, found: () => void) => void,
 ): Promise<StatementResult> {
   return new Promise((resolve, reject) => {
     const query = connection.query({
@@ -243,14 +252,16 @@ function streamStatement(
     // An error may still come when nobody reads the rows any more.
     query.on('error', () => undefined);
     const rows = query.stream({ highWaterMark: 1000 });
+
     // mysql2 does not notify a streaming query when its connection ends.
-    const lost = () => rows.destroy(new Error('it was closed'));
-    stream.once('close', lost);
-    query.once('end', () => stream.off('close', lost));
-    watch(query, () => {
+    const onClose = () => rows.destroy(new Error('it was closed'));
+    stream.once('close', onClose);
+    query.once('end', () => stream.off('close', onClose));
+    onShortRow(query, () => {
       connection.destroy();
       rows.destroy(new Error('a row has fewer values than columns'));
     });
+
     rows.once('error', error => reject(toStatementError(error)));
     rows.once('fields', (fields?: readonly { readonly name: string }[]) => {
       if (fields !== undefined)

@@ -42,7 +42,7 @@ export class ClusterSql {
    * @throws DeployError if StarRocks refuses, or after the limit of `retry` without an answer
    */
   query(statement: string, extraMs = 0): Promise<SqlRow[]> {
-    this.#allow(extraMs);
+    this.#setTimeLimit(extraMs);
     const policy: RetryPolicy = { ...this.#options.retry, shouldRetry: error => this.#recoverFrom(error) };
     return this.#session.retrying(policy, sql => sql.query(statement));
   }
@@ -64,7 +64,7 @@ export class ClusterSql {
    * @throws DeployError, also if only the answer was lost
    */
   once(statement: string, extraMs = 0): Promise<SqlRow[]> {
-    this.#allow(extraMs);
+    this.#setTimeLimit(extraMs);
     return this.#session.once(sql => sql.query(statement));
   }
 
@@ -73,7 +73,7 @@ export class ClusterSql {
     this.#session.disconnect();
   }
 
-  #allow(extraMs: number): void {
+  #setTimeLimit(extraMs: number): void {
     const timeoutMs = this.#options.timeoutMs + extraMs;
     if (timeoutMs !== this.#timeoutMs) this.close();
     this.#timeoutMs = timeoutMs;

@@ -23,19 +23,20 @@ export class FeChoice {
   }
 
   inOrder(): MachineRoute[] {
-    const all = this.#frontends();
-    const at = Math.max(
-      0,
-      all.findIndex(fe => fe.address === this.#currentFe?.address) + Number(this.#hasLeftCurrentFe),
-    );
+    const frontends = this.#frontends();
+    const currentIndex = frontends.findIndex(fe => fe.address === this.#currentFe?.address);
+    const startIndex = Math.max(0, this.#hasLeftCurrentFe ? currentIndex + 1 : currentIndex);
+    const rotated = [...frontends.slice(startIndex), ...frontends.slice(0, startIndex)];
+
     const rank = ({ address }: MachineRoute): number => Number(address !== this.preferredAddress);
-    return [...all.slice(at), ...all.slice(0, at)].sort((a, b) => rank(a) - rank(b));
+    return rotated.sort((a, b) => rank(a) - rank(b));
   }
 
   /** Connects to the first FE that accepts. @throws the error of the last FE, or the first that is about the password */
   async open<T>(connect: (fe: MachineRoute) => Promise<T>): Promise<T> {
     const attempt = async (fe: MachineRoute) => [fe, await connect(fe)] as const;
     const [fe, connection] = await connectToFirstReachable(this.inOrder(), attempt, isPasswordError);
+
     this.#currentFe = fe;
     this.#hasLeftCurrentFe = false;
     return connection;

@@ -31,13 +31,13 @@ export class KeptSessions {
   async lend(address: string, access: FeConnectionSettings, signal?: AbortSignal): Promise<FeLoginResult> {
     const kept = this.#takeIdle(address, access);
     if (kept !== undefined) {
-      const lent = this.#lent(address, access, kept, signal);
+      const lent = this.#wrapForLending(address, access, kept, signal);
       if (await answersPing(lent.sql)) return lent;
       lent.sql.close();
     }
 
     signal?.throwIfAborted();
-    return this.#lent(address, access, await logInToFe(access), signal);
+    return this.#wrapForLending(address, access, await logInToFe(access), signal);
   }
 
   /** Closes the idle sessions of this FE. A stopping FE waits until its clients have disconnected. */
@@ -51,7 +51,7 @@ export class KeptSessions {
     const taken = idle.find(({ variables }) => variables === sessionStatement(settings));
     this.#idleByAddress.set(
       address,
-      idle.filter(other => other !== taken),
+      idle.filter(candidate => candidate !== taken),
     );
     return taken?.session;
   }
@@ -64,7 +64,12 @@ export class KeptSessions {
   }
 
   /** Wraps the session, and keeps it afterwards only if it is as good as a new one. */
-  #lent(address: string, settings: SessionSettings, session: FeLoginResult, signal?: AbortSignal): FeLoginResult {
+  #wrapForLending(
+    address: string,
+    settings: SessionSettings,
+    session: FeLoginResult,
+    signal?: AbortSignal,
+  ): FeLoginResult {
     const { sql } = session;
     // Only a new login shows whether a password or the deploy user has been set meanwhile.
     let isAsGoodAsNew = !session.root_lacks_password && !session.deploy_user_missing;

@@ -50,18 +50,20 @@ const USE_DATABASE = /^use\b(?!\s*['"])\s*(?:(`[^`]+`|[^\s.`]+)\s*\.)?/i;
 function settingsAfter(before: readonly string[], statement: string): readonly string[] {
   const text = statement.replace(LEADING_COMMENTS, '');
   if (!SESSION_SETTING.test(text)) return before;
+
   const use = USE_DATABASE.exec(text);
   if (use === null) return [...before, text];
+
   // A later USE without a catalog stays in this one.
   const catalog = use[1] === undefined ? [] : [`SET CATALOG ${use[1]}`];
-  return [...before.filter(one => !USE_DATABASE.test(one)), ...catalog, text];
+  return [...before.filter(setting => !USE_DATABASE.test(setting)), ...catalog, text];
 }
 
 /** The session of the `sql` command. It connects to the leader, and finds the new one if its connection ends. */
 export class LeaderSession {
   readonly #options: LeaderSessionOptions;
   readonly #session = new SqlSession({
-    logIn: () => this.#logInToLeader(),
+    logIn: () => this.#logInAndReplaySettings(),
     // Never disconnect after an error, which may be just a typo. A connection that has really ended is replaced before
     // the next statement.
     shouldDisconnectAfter: () => false,
@@ -100,25 +102,28 @@ export class LeaderSession {
 
   /** Kills the running statement. Closes the connection if StarRocks does not end the statement in time. */
   async cancel(isOver: Promise<unknown>): Promise<void> {
-    const [sql, fe] = [this.#session.connection, this.#feChoice.current];
+    const sql = this.#session.connection;
+    const fe = this.#feChoice.current;
     if (sql === null || fe === null) return;
+
     const killed = this.#logIn(fe)
-      .then(other => other.query(`KILL QUERY ${sql.id}`).finally(() => other.close()))
+      .then(killer => killer.query(`KILL QUERY ${sql.id}`).finally(() => killer.close()))
       .then(() => isOver)
       .then(() => true);
-    const done = await Promise.race([killed.catch(() => false), sleep(CANCEL_MS, false, { ref: false })]);
-    if (!done) sql.close();
+    const hasEnded = await Promise.race([killed.catch(() => false), sleep(CANCEL_MS, false, { ref: false })]);
+    if (!hasEnded) sql.close();
   }
 
   close(): void {
     this.#session.close();
   }
 
-  async #logInToLeader(): Promise<InteractiveSqlConnection> {
+  async #logInAndReplaySettings(): Promise<InteractiveSqlConnection> {
     const isFirst = this.address === null;
     const sql = await this.#waitForLeader();
     const { printNotice } = this.#options;
     if (!isFirst) printNotice(`Connected again, to ${this.address}.`);
+
     // A failure, such as USE of a dropped database, must not keep the user from reconnecting.
     for (const setting of this.#statementsToReplay)
       await sql
@@ -129,26 +134,29 @@ export class LeaderSession {
 
   #waitForLeader(): Promise<InteractiveSqlConnection> {
     const { frontends, acceptsNonLeader, electionWaitMs, printNotice } = this.#options;
-    let hasSaid = false;
-    return withRetries<InteractiveSqlConnection>(
-      { limitMs: electionWaitMs, pauseMs: PAUSE_MS, shouldRetry: () => false },
-      async isLate => {
-        const asks = await reachableFes(frontends);
-        const rows = await this.#rows(asks);
-        if (rows === 'may not look') return this.#any(asks);
-        const opened = rows.leaderAddress === null ? rows.noLeaderReason : await this.#leader(rows.leaderAddress, asks);
-        if (typeof opened !== 'string') return opened;
-        if (isLate()) {
-          if (!acceptsNonLeader) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
-          const any = await this.#any(asks);
-          printNotice(`No FE leads. ${this.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
-          return any;
-        }
-        if (!hasSaid) printNotice(`No FE leads now. Waiting for at most ${electionWaitMs / 1000} s …`);
-        hasSaid = true;
-        return RETRY_SENTINEL;
-      },
-    );
+    const policy = { limitMs: electionWaitMs, pauseMs: PAUSE_MS, shouldRetry: () => false };
+    let hasAnnouncedWait = false;
+
+    return withRetries<InteractiveSqlConnection>(policy, async isLate => {
+      const routes = await reachableFes(frontends);
+      const leader = await this.#findLeader(routes);
+      if (leader === 'no-privilege') return this.#logInToAny(routes);
+
+      const connectionOrReason =
+        leader.address === null ? leader.noLeaderReason : await this.#logInToLeader(leader.address, routes);
+      if (typeof connectionOrReason !== 'string') return connectionOrReason;
+
+      if (isLate()) {
+        if (!acceptsNonLeader) throw new SqlFailure('no-leader', `No FE leads: ${connectionOrReason}.`);
+        const connection = await this.#logInToAny(routes);
+        printNotice(`No FE leads. ${this.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
+        return connection;
+      }
+
+      if (!hasAnnouncedWait) printNotice(`No FE leads now. Waiting for at most ${electionWaitMs / 1000} s …`);
+      hasAnnouncedWait = true;
+      return RETRY_SENTINEL;
+    });
   }
 
   /**
@@ -156,52 +164,56 @@ export class LeaderSession {
    * @returns the reason if it does not answer, which the other FEs may not have noticed yet
    * @throws SqlFailure if it refuses the login
    */
-  async #leader(address: string, asks: readonly MachineRoute[]): Promise<InteractiveSqlConnection | string> {
+  async #logInToLeader(address: string, routes: readonly MachineRoute[]): Promise<InteractiveSqlConnection | string> {
     // If the leader's machine was not reached under this address, which may be a host name, tunnel through another
     // machine.
-    const [asked] = asks;
-    const ask = asks.find(one => one.address === address) ?? (asked && { ...asked, address });
-    if (ask === undefined) return 'no FE was reached';
+    const [tunnel] = routes;
+    const route = routes.find(fe => fe.address === address) ?? (tunnel && { ...tunnel, address });
+    if (route === undefined) return 'no FE was reached';
+
     try {
-      return await this.#any([ask]);
+      return await this.#logInToAny([route]);
     } catch (error) {
-      if (!(error instanceof DeployError) || (error instanceof SqlFailure && !isTransientFailure(error))) throw error;
+      const isRefusal = error instanceof SqlFailure && !isTransientFailure(error);
+      if (!(error instanceof DeployError) || isRefusal) throw error;
       return errorMessageWithoutPeriod(error);
     }
   }
 
   /** Asks the FEs which one leads, or why none does. @throws DeployError if the password is wrong */
-  async #rows(
-    asks: readonly MachineRoute[],
-  ): Promise<{ leaderAddress: string | null; noLeaderReason: string } | 'may not look'> {
+  async #findLeader(
+    routes: readonly MachineRoute[],
+  ): Promise<{ address: string | null; noLeaderReason: string } | 'no-privilege'> {
     const { frontends, user, password, timeoutMs } = this.#options;
     try {
-      const rows = await observeCluster(asks, { query_port: frontends.query_port, user, password, timeoutMs });
+      const rows = await observeCluster(routes, { query_port: frontends.query_port, user, password, timeoutMs });
       return rows.known
-        ? { leaderAddress: rows.value.leader ?? rows.value.answering_fe, noLeaderReason: '' }
-        : { leaderAddress: null, noLeaderReason: rows.reason };
+        ? { address: rows.value.leader ?? rows.value.answering_fe, noLeaderReason: '' }
+        : { address: null, noLeaderReason: rows.reason };
     } catch (error) {
-      if (error instanceof SqlFailure && error.kind === 'no-privilege') return 'may not look';
+      if (error instanceof SqlFailure && error.kind === 'no-privilege') return 'no-privilege';
       throw error;
     }
   }
 
-  #any(asks: readonly MachineRoute[]): Promise<InteractiveSqlConnection> {
-    this.#candidateFes = asks;
-    return this.#feChoice.open(ask => this.#logIn(ask));
+  #logInToAny(routes: readonly MachineRoute[]): Promise<InteractiveSqlConnection> {
+    this.#candidateFes = routes;
+    return this.#feChoice.open(route => this.#logIn(route));
   }
 
   /** Logs in as the user alone, and leaves the session's variables as the cluster has them. */
-  async #logIn(ask: MachineRoute): Promise<InteractiveSqlConnection> {
+  async #logIn(route: MachineRoute): Promise<InteractiveSqlConnection> {
     const { frontends, user, password, timeoutMs } = this.#options;
-    const { connect } = sqlAccessToFe(ask, { query_port: frontends.query_port, user, password, timeoutMs });
-    const log = (given: string | null) => connectSql(connect, { user, password: given, queryTimeoutMs: timeoutMs });
+    const { connect } = sqlAccessToFe(route, { query_port: frontends.query_port, user, password, timeoutMs });
+    const logInWith = (given: string | null) =>
+      connectSql(connect, { user, password: given, queryTimeoutMs: timeoutMs });
+
     try {
-      return await log(password);
+      return await logInWith(password);
     } catch (error) {
       // If access is denied, try again without a password, because the user may not have one yet.
       if (!(error instanceof SqlFailure && error.kind === 'access-denied') || password === null) throw error;
-      return log(null).catch(() => {
+      return logInWith(null).catch(() => {
         throw error;
       });
     }
@@ -213,20 +225,22 @@ export class LeaderSession {
  * @throws DeployError if none is reached
  */
 export async function reachableFes({ addresses, routeTo }: FeAddressesAndConnector): Promise<readonly MachineRoute[]> {
-  const asks: MachineRoute[] = [];
+  const routes: MachineRoute[] = [];
   const failures: DeployError[] = [];
-  const tries = addresses.map(address =>
+  const attempts = addresses.map(address =>
     routeTo(address).then(
-      ask => void asks.push(ask),
+      route => void routes.push(route),
       error => {
         if (!(error instanceof DeployError)) throw error;
         failures.push(error);
       },
     ),
   );
-  const all = Promise.all(tries);
-  const first = Promise.race(tries.map(one => one.then(() => (asks.length > 0 ? null : all))));
-  await Promise.race([all, first.then(() => sleep(OTHER_MACHINES_WAIT_MS, null, { ref: false }))]);
-  if (asks.length > 0 || failures[0] === undefined) return asks;
+
+  const allEnded = Promise.all(attempts);
+  const firstReached = Promise.race(attempts.map(attempt => attempt.then(() => (routes.length > 0 ? null : allEnded))));
+  await Promise.race([allEnded, firstReached.then(() => sleep(OTHER_MACHINES_WAIT_MS, null, { ref: false }))]);
+
+  if (routes.length > 0 || failures[0] === undefined) return routes;
   throw failures[0];
 }

@@ -51,22 +51,25 @@ export async function logInToFe(access: FeConnectionSettings): Promise<FeLoginRe
 }
 
 /**
- * Logs in as the user with the wanted password. A new cluster has only root, without a password, so root is tried too:
+ * Logs in as the user with this run's password. A new cluster has only root, without a password, so root is tried too:
  * with the same password, then with none. The connection still has the cluster's global variables.
  * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING, or a SqlFailure that is not about the password
  */
 export async function authenticateAtFe(access: FeConnectionSettings): Promise<FeLoginResult> {
   const { user } = access;
   const password = access.password || null;
-  const own = await tryLogin(access, { user, password });
-  if (own !== null) return { sql: own, root_lacks_password: false, deploy_user_missing: false };
+
+  const asUser = await tryLogin(access, { user, password });
+  if (asUser !== null) return { sql: asUser, root_lacks_password: false, deploy_user_missing: false };
   if (password === null) throw passwordMissingError(user);
+
   const deploy_user_missing = user !== ROOT_USER;
-  const root = deploy_user_missing ? await tryLogin(access, { user: ROOT_USER, password }) : null;
-  if (root !== null) return { sql: root, root_lacks_password: false, deploy_user_missing };
-  const open = await tryLogin(access, { user: ROOT_USER, password: null });
-  if (open === null) throw passwordWrongError(user);
-  return { sql: open, root_lacks_password: true, deploy_user_missing };
+  const asRoot = deploy_user_missing ? await tryLogin(access, { user: ROOT_USER, password }) : null;
+  if (asRoot !== null) return { sql: asRoot, root_lacks_password: false, deploy_user_missing };
+
+  const withoutPassword = await tryLogin(access, { user: ROOT_USER, password: null });
+  if (withoutPassword === null) throw passwordWrongError(user);
+  return { sql: withoutPassword, root_lacks_password: true, deploy_user_missing };
 }
 
 /**
@@ -99,6 +102,7 @@ export async function isRootWithoutPassword(access: FeConnectionSettings): Promi
     sql?.close();
     return sql !== null;
   };
+
   // With `enable_auth_check = false`, an FE takes any password, and no statement would change that.
   return (await admits(null)) && !(await admits(access.password));
 }

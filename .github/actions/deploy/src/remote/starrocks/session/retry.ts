@@ -25,8 +25,9 @@ export async function withRetries<T>(
   { limitMs, pauseMs, shouldRetry = isTransientFailure }: RetryPolicy,
   attempt: (isLate: () => boolean) => Promise<T | typeof RETRY_SENTINEL>,
 ): Promise<T> {
-  const end = performance.now() + limitMs;
-  const isLate = () => performance.now() >= end;
+  const deadlineMs = performance.now() + limitMs;
+  const isLate = () => performance.now() >= deadlineMs;
+
   for (;;) {
     try {
       const result = await attempt(isLate);

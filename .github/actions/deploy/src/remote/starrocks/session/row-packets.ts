@@ -12,13 +12,13 @@ interface Packet {
 }
 type Next = ((this: unknown, packet: Packet, connection: unknown) => Next) | null;
 
-/** Calls `found` if a row has fewer values than columns. mysql2 would silently read the rest from the next packet. */
-export function onShortRow(query: Query, found: () => void): void {
+/** Calls `listener` if a row has fewer values than columns. mysql2 would silently read the rest from the next packet. */
+export function onShortRow(query: Query, listener: () => void): void {
   const reader = query as unknown as { row: NonNullable<Next> };
   const { row } = reader;
-  reader.row = function checked(packet, own) {
-    const next = row.call(query, packet, own);
-    if (packet.offset > packet.end) found();
+  reader.row = function checked(packet, connection) {
+    const next = row.call(query, packet, connection);
+    if (packet.offset > packet.end) listener();
     return next === row ? checked : next;
   };
 }
@@ -45,6 +45,7 @@ export function collectTextRows(query: Query): readonly TextRows[] {
   let names: readonly string[] = [];
   let messageColumns: readonly string[] = [];
   let nulls: SqlRow = {};
+
   query.on('fields', (fields: readonly { readonly name: string }[] = []) => {
     answer = { rows: [], hasShortRow: false };
     answers.push(answer);
@@ -52,34 +53,43 @@ export function collectTextRows(query: Query): readonly TextRows[] {
     messageColumns = names.filter(name => MESSAGE_COLUMN.test(name));
     nulls = Object.fromEntries(names.map(name => [name, 'NULL']));
   });
+
   const reader = query as unknown as { row: NonNullable<Next> };
   const { row: readEnd } = reader;
-  const read: NonNullable<Next> = (packet, own) => {
-    if (packet.isEOF()) return readEnd.call(query, packet, own);
+  const read: NonNullable<Next> = (packet, connection) => {
+    if (packet.isEOF()) return readEnd.call(query, packet, connection);
+
     const { buffer, offset: start, end } = packet;
     // One decoding for a row is cheaper than one for each value.
     const text = buffer.toString('latin1', start, end);
     // The bytes from 0xfb on mark NULL and long values, and UTF-8 has none of them.
     const isAscii = !/[\x80-\xfa]/.test(text);
+
     const row = { ...nulls };
     for (const name of names) {
       const isPastEnd = packet.offset >= end;
       answer.hasShortRow ||= isPastEnd;
       const length = isPastEnd ? null : packet.readLengthCodedNumber();
       if (length === null) continue;
-      const at = packet.offset;
-      row[name] = isAscii ? text.slice(at - start, at - start + length) : buffer.toString('utf8', at, at + length);
+
+      const { offset } = packet;
+      row[name] = isAscii
+        ? text.slice(offset - start, offset - start + length)
+        : buffer.toString('utf8', offset, offset + length);
       packet.skip(length);
     }
     answer.hasShortRow ||= packet.offset > end;
+
     for (const name of messageColumns) {
       const message = row[name] ?? '';
       // Most rows have one word there, such as OK.
       if (/\W/.test(message)) row[name] = maskMessage(message);
     }
+
     answer.rows.push(row);
     return read;
   };
+
   // V8 creates a function that is written straight into a property in its old generation, where it would keep all rows
   // of the answer until the next full collection.
   reader.row = read;

@@ -18,7 +18,9 @@ export class SqlRowReader {
 
   /** Releases differ in the case of some names. The exact name comes first, because a million rows may be read. */
   #valueOf(name: string): string | undefined {
-    return this.#row[name] ?? Object.entries(this.#row).find(([own]) => own.toLowerCase() === name.toLowerCase())?.[1];
+    return (
+      this.#row[name] ?? Object.entries(this.#row).find(([column]) => column.toLowerCase() === name.toLowerCase())?.[1]
+    );
   }
 
   text(name: string): string {
@@ -188,12 +190,18 @@ const OLDEST_MS = 10 * 60_000;
  * @returns null if no living node has a heartbeat
  */
 export function zoneOffsetOf(rows: readonly SqlRow[], now: number): number | null {
-  const beats = rows
-    .map(row => Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value])))
-    .map(row => (row['alive']?.toLowerCase() === 'true' ? parseStarRocksTime(row['lastheartbeat'] ?? '') : Number.NaN))
-    .filter(beat => !Number.isNaN(beat));
-  if (beats.length === 0) return null;
-  return Math.floor((Math.max(...beats) - now + OLDEST_MS) / QUARTER_MS) * QUARTER_MS;
+  const heartbeats = rows
+    .map(withLowerCaseColumns)
+    .filter(row => row['alive']?.toLowerCase() === 'true')
+    .map(row => parseStarRocksTime(row['lastheartbeat'] ?? ''))
+    .filter(time => !Number.isNaN(time));
+  if (heartbeats.length === 0) return null;
+
+  return Math.floor((Math.max(...heartbeats) - now + OLDEST_MS) / QUARTER_MS) * QUARTER_MS;
+}
+
+function withLowerCaseColumns(row: SqlRow): SqlRow {
+  return Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
 }
 
 /** Converts the times of the rows to UTC, so that rows from another leader, release or time zone can be compared. */
@@ -239,8 +247,9 @@ export function addLastTabletReportTime(rows: readonly BackendRow[], now: number
   });
   const zone = zoneOffsetOf(reports, now);
   const times = zone === null ? [] : rowsInUtc(reports, zone);
-  return rows.map((row, at) => {
-    const reported = times[at]?.['LastHeartbeat'] ?? 'NULL';
+
+  return rows.map((row, index) => {
+    const reported = times[index]?.['LastHeartbeat'] ?? 'NULL';
     return reported === 'NULL' ? row : { ...row, last_tablet_report: reported };
   });
 }

@@ -54,10 +54,12 @@ const usualVariables = (timeoutMs: number): SessionVariables => ({
 });
 
 /** Returns the one statement that gives a connection its variables. */
-export const sessionStatement = ({ timeoutMs, session }: SessionSettings, without: readonly string[] = []): string =>
-  `SET ${Object.entries({ ...usualVariables(timeoutMs), ...session })
-    .flatMap(([name, value]) => (without.includes(name) ? [] : `${name} = ${value}`))
-    .join(', ')}`;
+export function sessionStatement({ timeoutMs, session }: SessionSettings, without: readonly string[] = []): string {
+  const assignments = Object.entries({ ...usualVariables(timeoutMs), ...session })
+    .filter(([name]) => !without.includes(name))
+    .map(([name, value]) => `${name} = ${value}`);
+  return `SET ${assignments.join(', ')}`;
+}
 
 /**
  * Makes a new connection independent of what people have set with SET GLOBAL, in one exchange, and one more for each
@@ -66,21 +68,23 @@ export const sessionStatement = ({ timeoutMs, session }: SessionSettings, withou
  * @throws SqlFailure, and closes the connection
  */
 export async function withOwnVariables(sql: SqlConnection, settings: SessionSettings): Promise<SqlConnection> {
-  const unknown: string[] = [];
+  const unknownNames: string[] = [];
   const setAll = async (): Promise<void> => {
     try {
-      await sql.query(sessionStatement(settings, unknown));
+      await sql.query(sessionStatement(settings, unknownNames));
     } catch (error) {
       const name =
         error instanceof SqlFailure ? /unknown system variable '(\w+)'/i.exec(error.message)?.[1] : undefined;
-      if (name === undefined || unknown.includes(name)) {
+      if (name === undefined || unknownNames.includes(name)) {
         sql.close();
         throw error;
       }
-      unknown.push(name);
+
+      unknownNames.push(name);
       await setAll();
     }
   };
+
   await setAll();
   return {
     close: () => sql.close(),

@@ -49,6 +49,7 @@ export function splitStatements(text: string): SplitSqlResult {
   let kept = { sql: '', until: 0 };
   let isEmpty = true;
   let firstWord = { index: 0, line: 1 };
+
   for (const { 0: part, index, groups } of text.matchAll(PART)) {
     const { end, comment, clientComment } = groups ?? {};
     if (end === undefined && clientComment === undefined) {
@@ -58,14 +59,19 @@ export function splitStatements(text: string): SplitSqlResult {
       }
       continue;
     }
+
     const sql = kept.sql + text.slice(kept.until, index);
     kept = { sql: end === undefined ? sql : '', until: index + part.length };
     if (end === undefined) continue;
+
     if (!isEmpty) statements.push({ sql: sql.trim(), hasVerticalOutput: part !== ';', line: firstWord.line });
     begin = kept.until;
     isEmpty = true;
   }
-  return { statements, unfinishedText: isEmpty && !/\/\*/.test(text.slice(begin)) ? '' : text.slice(begin) };
+
+  const rest = text.slice(begin);
+  const isFinished = isEmpty && !rest.includes('/*');
+  return { statements, unfinishedText: isFinished ? '' : rest };
 }
 
 /**
@@ -84,18 +90,21 @@ export function isSingleStatement(text: string): boolean {
 export function isSelfContained(body: string): boolean {
   // The line break ends a last comment. Only an unclosed token can swallow the mark after it.
   const parts = Array.from(`${body}\n.`.matchAll(PART), ([part]) => part);
-  return parts.at(-1) === '.' && parts.every(part => /^(['"`]|--|\/\*)/.test(part) || !/[;#\\]|\$\$/.test(part));
+  const isQuoteOrComment = (part: string): boolean => /^(['"`]|--|\/\*)/.test(part);
+  const mayEndStatement = (part: string): boolean => /[;#\\]|\$\$/.test(part);
+  return parts.at(-1) === '.' && parts.every(part => isQuoteOrComment(part) || !mayEndStatement(part));
 }
 
 /** Returns the first character of this kind outside quotes, comments and function bodies, with its offset. */
 export function findBareCharacter(
   text: string,
-  wanted: RegExp,
+  pattern: RegExp,
 ): { readonly character: string; readonly index: number } | null {
-  if (!wanted.test(text)) return null;
+  if (!pattern.test(text)) return null;
+
   for (const { 0: part, index } of text.matchAll(PART)) {
-    const found = /^(['"`#]|--|\/\*|\$\$)/.test(part) ? null : wanted.exec(part);
-    if (found !== null) return { character: found[0], index: index + found.index };
+    const match = /^(['"`#]|--|\/\*|\$\$)/.test(part) ? null : pattern.exec(part);
+    if (match !== null) return { character: match[0], index: index + match.index };
   }
   return null;
 }

@@ -55,7 +55,7 @@ const FAULT_PATTERNS: readonly (readonly [SqlFailureKind, RegExp])[] = [
 
 /** Returns the kind of failure that an error text of StarRocks describes; `refused` for an unknown text. */
 export function classifySqlError(message: string): SqlFailureKind {
-  return FAULT_PATTERNS.find(([, text]) => text.test(message))?.[0] ?? 'refused';
+  return FAULT_PATTERNS.find(([, pattern]) => pattern.test(message))?.[0] ?? 'refused';
 }
 
 /** Returns true if the fault may go away by itself, so that a retry makes sense. */
@@ -130,10 +130,10 @@ export const isTransientFailure = (error: unknown): boolean =>
 
 /** Returns the statements that give the user the privilege that StarRocks names; NODE comes only with a role. */
 function grantStatementsFor(message: string, user: string): string {
-  const [, privilege = 'NODE', on] = /the ([A-Z ]+)\b.* privilege\(s\) on (.+?) for this/.exec(message) ?? [];
+  const [, privilege = 'NODE', target] = /the ([A-Z ]+)\b.* privilege\(s\) on (.+?) for this/.exec(message) ?? [];
   return privilege === 'NODE'
     ? `\`GRANT cluster_admin TO '${user}'\`, then \`SET DEFAULT ROLE ALL TO '${user}'\`.`
-    : `\`GRANT ${privilege} ON ${on} TO USER '${user}'\`.`;
+    : `\`GRANT ${privilege} ON ${target} TO USER '${user}'\`.`;
 }
 
 /** A handler for `catch`: turns a "does not exist" error of StarRocks into an empty result, and rethrows all others. */

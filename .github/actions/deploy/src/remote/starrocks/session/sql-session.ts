@@ -34,11 +34,13 @@ export class SqlSession<Connection extends SqlConnection = SqlConnection> {
   /** Logs in unless there is a connection. @throws the error of the login or of a setting */
   async connect(): Promise<Connection> {
     if (this.#connection !== null) return this.#connection;
+
     const connection = await this.#options.logIn();
     if (this.#isClosed) {
       connection.close();
       throw new SqlFailure('closed', 'This run has closed its session with StarRocks.');
     }
+
     this.#connection = connection;
     for (const setting of this.#statementsToReplay) await connection.query(setting);
     return connection;
