@@ -14,10 +14,10 @@ export function whyRunCannotLogIn(settings: VolumeSettings): string | null {
   if (!location.startsWith('s3://')) return 'this program can log in only to S3';
   if (secrets === null) return `this run needs ${joinWithAnd(Object.values(variables))} for that`;
 
-  const usesMachines = Object.entries(properties).some(
+  const hasMachineLogin = Object.entries(properties).some(
     ([name, value]) => name.startsWith('aws.s3.use_') && value !== 'false',
   );
-  return usesMachines || iamRoleOf(settings) !== undefined
+  return hasMachineLogin || iamRoleOf(settings) !== undefined
     ? 'the nodes log in with the credentials of their machines'
     : null;
 }
@@ -29,7 +29,7 @@ function whyKeysProveNothing(volume: StorageVolume | null | undefined): string |
 
 /** Asks the bucket that the cluster uses now. Other keys than the cluster's prove nothing, so it then asks without any. */
 export async function readBucketHealth(
-  ask: MachineRoute,
+  route: MachineRoute,
   declared: VolumeSettings,
   volume: StorageVolume | null | undefined,
   { access, timeoutMs }: { readonly access: 'read' | 'write'; readonly timeoutMs: number },
@@ -39,15 +39,17 @@ export async function readBucketHealth(
   const whyNoLogin = whyRunCannotLogIn(settings) ?? whyKeysProveNothing(volume);
 
   try {
-    if (whyNoLogin !== null) await checkServiceAnswers(ask, settings, options);
-    else await objectsInStorage(ask, settings, options, 1).next();
-    if (whyNoLogin === null && access === 'write') await checkStorage(ask, settings, options);
+    if (whyNoLogin !== null) await checkServiceAnswers(route, settings, options);
+    else await objectsInStorage(route, settings, options, 1).next();
+    if (whyNoLogin === null && access === 'write') await checkStorage(route, settings, options);
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
+
     const { problem } = error;
     if (problem.code === 'E_STORAGE' && !(error instanceof RunnerLimitError))
       return { failure: problem, untested: null };
     return { failure: null, untested: `The bucket was not tested. ${problem.message} ${problem.hint}` };
   }
+
   return { failure: null, untested: whyNoLogin && `The cluster's login to its bucket was not tested: ${whyNoLogin}.` };
 }

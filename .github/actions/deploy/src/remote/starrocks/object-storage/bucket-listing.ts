@@ -3,8 +3,8 @@ import { type StorageAnswer, unescapeXml } from './storage-errors.ts';
 type ListingParameters = Readonly<Record<string, string>>;
 
 /** Returns the query of one page of ListObjectsV2. A space is %20 and not `+`, because the signature covers that form. */
-export const listingQuery = (asked: ListingParameters): string =>
-  `?${new URLSearchParams({ 'list-type': '2', ...asked })}`.replaceAll('+', '%20');
+export const listingQuery = (parameters: ListingParameters): string =>
+  `?${new URLSearchParams({ 'list-type': '2', ...parameters })}`.replaceAll('+', '%20');
 
 export interface Continuation {
   /** The further parameters that ask for the next page; absent on the last page. */
@@ -23,7 +23,7 @@ export function continuationOf({ url, status, body }: StorageAnswer): Continuati
   const token = lastValueOf('NextContinuationToken');
   if (token !== undefined) return { next: { 'continuation-token': token } };
 
-  // A service without ListObjectsV2 answers with the first version, which goes on behind a name.
+  // A service without ListObjectsV2 answers with the first version, which continues after a name.
   const marker = lastValueOf('NextMarker') ?? lastValueOf('Key');
   return marker === undefined || marker === url.searchParams.get('marker') ? null : { next: { marker } };
 }

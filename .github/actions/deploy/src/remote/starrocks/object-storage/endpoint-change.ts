@@ -20,28 +20,31 @@ interface RunningCluster {
  * @throws DeployError E_STORAGE
  */
 export async function checkDataIsAtEndpoint(
-  ask: MachineRoute,
+  route: MachineRoute,
   declared: VolumeSettings,
   { volume, mayHaveTables }: RunningCluster,
   timeoutMs: number,
 ): Promise<string[]> {
   const endpoint = volumeEndpointOf({ ...declared, properties: { ...declared.properties, ...declared.secrets } });
   if (endpoint === (volume.endpoint ?? '')) return [];
+
   const whyNoLogin = whyRunCannotLogIn(declared);
   if (whyNoLogin !== null) return [`The deploy did not check that the data is at the new endpoint: ${whyNoLogin}.`];
 
   const options = { key: 'shared_data', timeoutMs } as const;
   const old = atEndpointOf(volume, declared);
-  const isSame = await nullOnDeployError(isSameStorage(ask, declared, old, options));
+  const isSame = await nullOnDeployError(isSameStorage(route, declared, old, options));
   if (isSame === true) return [];
 
-  const copied = dataObjects(objectsInStorage(ask, declared, options));
+  const copied = dataObjects(objectsInStorage(route, declared, options));
   if (isSame === false) {
-    const missing = await firstMissing(dataObjects(objectsInStorage(ask, old, options)), copied);
+    const missing = await firstMissing(dataObjects(objectsInStorage(route, old, options)), copied);
     if (missing === null) return [];
     throw notCopiedError(declared, `lacks objects that the old one has, such as ${missing}`);
   }
-  if ((await copied.next()).done !== true)
+
+  const hasObjects = (await copied.next()).done !== true;
+  if (hasObjects)
     return [
       'The new endpoint has objects, but the deploy could not list the old one, and so did not check that the copy is complete.',
     ];

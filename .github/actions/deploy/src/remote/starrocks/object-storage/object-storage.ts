@@ -70,59 +70,66 @@ export interface StorageOptions {
  * cannot, or what `work` throws
  */
 export async function withStorageService<T>(
-  ask: MachineRoute,
+  route: MachineRoute,
   settings: VolumeSettings,
   { key, timeoutMs }: StorageOptions,
   work: (service: StorageService) => Promise<T>,
 ): Promise<T | null> {
   const endpoint = endpointOf(settings, key);
   if (endpoint === null) return null;
+
   const streams: Duplex[] = [];
   const open = async ({ hostname, port, protocol }: URL): Promise<Duplex> => {
-    const stream = await ask.forward(hostname, Number(port || (protocol === 'http:' ? 80 : 443)));
+    const stream = await route.forward(hostname, Number(port || (protocol === 'http:' ? 80 : 443)));
     stream.on('error', () => undefined);
     streams.push(stream);
     return stream;
   };
   const service: StorageService = {
     endpoint,
-    machine: ask,
+    machine: route,
     open: () => open(endpoint),
     send: async request => sendRequest(await open(request.url), request),
   };
+
   try {
     return await withDeadline(work(service), {
       limitMs: timeoutMs,
       timeoutError: () => new Error(`no answer within ${timeoutMs / 1000} s`),
     });
   } catch (error) {
-    if (error instanceof DeployError) throw error;
-    const place = endpoint.origin === 'null' ? endpoint.host : endpoint.origin;
-    const limit = limitOfConnection(error, ask);
-    if (limit !== null) throw runnerLimitError(place, limit);
-
-    const { reason, hint } = describeConnectionFailure(error, endpoint, key);
-    throw new DeployError({
-      code: 'E_STORAGE',
-      host: ask.address,
-      message: `${ask.address} cannot reach the object storage at ${place}: ${reason}.`,
-      hint,
-    });
+    throw error instanceof DeployError ? error : unreachableError(error, service, key);
   } finally {
     for (const stream of streams) stream.destroy();
   }
 }
 
+function unreachableError(error: unknown, { endpoint, machine }: StorageService, key: BucketKey): DeployError {
+  const place = endpoint.origin === 'null' ? endpoint.host : endpoint.origin;
+  const limit = limitOfConnection(error, machine);
+  if (limit !== null) return runnerLimitError(place, limit);
+
+  const { reason, hint } = describeConnectionFailure(error, endpoint, key);
+  return new DeployError({
+    code: 'E_STORAGE',
+    host: machine.address,
+    message: `${machine.address} cannot reach the object storage at ${place}: ${reason}.`,
+    hint,
+  });
+}
+
 function endpointOf(settings: VolumeSettings, key: BucketKey): URL | null {
   const { location } = settings;
   const properties = resolveS3Endpoint(allProperties(settings), key);
-  const [, scheme = '', rest = ''] = /^([a-z0-9]+):\/\/([^/]*)/.exec(location) ?? [];
-  if (!(scheme in ENDPOINT_PROPERTIES)) return /:\d+$/.test(rest) ? new URL(`tcp://${rest}`) : null;
+  const [, scheme = '', authority = ''] = /^([a-z0-9]+):\/\/([^/]*)/.exec(location) ?? [];
+  if (!(scheme in ENDPOINT_PROPERTIES)) return /:\d+$/.test(authority) ? new URL(`tcp://${authority}`) : null;
+
   const region = properties['aws.s3.region'] ?? 'us-east-1';
   const aws = `https://s3.${awsDomainOf(region)}`;
   const byDefault = { s3: aws, gs: 'https://storage.googleapis.com' }[scheme];
   const endpoint = properties[ENDPOINT_PROPERTIES[scheme] ?? ''] || byDefault;
   if (endpoint === undefined) return null;
+
   const text = endpoint.replace(/^(?!https?:\/\/)/i, 'https://');
   return URL.canParse(text) ? new URL(text) : null;
 }
@@ -148,36 +155,48 @@ export const objectUrlPath = (name: string): string => `/${name.split('/').map(e
  * are used only to assume that role.
  */
 export function storageKeysOf(settings: VolumeSettings): StorageKeys | null {
-  const all = allProperties(settings);
-  const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = all;
+  const properties = allProperties(settings);
+  const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = properties;
   if (id === undefined || secret === undefined) return null;
-  const region = s3RegionOf(all) ?? 'us-east-1';
+
+  const region = s3RegionOf(properties) ?? 'us-east-1';
   return { accessKeyId: id, secretAccessKey: secret, region, ...(token && { sessionToken: token }) };
 }
 
 const MAX_RESPONSE_BYTES = 64 * 2 ** 20;
 
-function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageResponse> {
+/** Returns the method, path and headers of a request, which is signed if it has keys. */
+function httpOptionsOf(request: StorageRequest) {
   const { method, url, body = '', keys, service = 's3' } = request;
-  const { host, hostname } = url;
+  const { host } = url;
   const path = `${url.pathname}${url.search}`;
+
   const hasS3Body = service === 's3' && ['PUT', 'POST'].includes(method);
   // S3 demands the digest for the deletion of many objects, and for every upload into a bucket with Object Lock.
   const hasDigest = hasS3Body && request.withoutChecksum === undefined;
   const digest = hasDigest && { 'Content-MD5': createHash('md5').update(body).digest('base64') };
   // aws4 would call the body a form, and a server that parses forms then finds it empty.
   const type = hasS3Body && { 'Content-Type': method === 'PUT' ? 'application/octet-stream' : 'application/xml' };
+
   const unsigned = { service, method, host, path, body, headers: { ...digest, ...type } };
   const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
+  return { method, path, headers: { host, ...headers } };
+}
+
+function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageResponse> {
+  const { url, body = '' } = request;
+  const { hostname } = url;
+  const options = httpOptionsOf(request);
   const secure = () =>
     connectTls({ socket: stream, host: hostname, ...(isIP(hostname) === 0 && { servername: hostname }) });
-  const options = { method, path, headers: { host, ...headers } };
+
   return new Promise((resolve, reject) => {
-    const asked =
+    const outgoing =
       url.protocol === 'https:'
         ? secureRequest({ ...options, createConnection: secure })
         : plainRequest({ ...options, createConnection: () => stream });
-    asked.on('response', response => {
+
+    outgoing.on('response', response => {
       const chunks: Buffer[] = [];
       let length = 0;
       response.on('data', chunk => {
@@ -191,8 +210,9 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
       });
       response.on('error', reject);
     });
-    asked.on('error', reject);
-    asked.end(body);
+
+    outgoing.on('error', reject);
+    outgoing.end(body);
   });
 }
 
@@ -234,14 +254,14 @@ export class BucketCredentialsProvider {
    * @throws DeployError E_STORAGE if the role is refused; Error if another try may succeed
    */
   async keys(service: StorageService): Promise<StorageKeys | null> {
-    const own = storageKeysOf(this.#settings);
+    const accessKeys = storageKeysOf(this.#settings);
     const role = iamRoleOf(this.#settings);
-    if (own === null || role === undefined || usesMachineCredentials(this.#settings)) return own;
-    if (this.#cachedKeys === null || Date.now() - this.#cachedKeys.fetchedAtMs > RENEWED_AFTER_MS)
-      this.#cachedKeys = {
-        keys: await assumeRole(service, role, own, allProperties(this.#settings)),
-        fetchedAtMs: Date.now(),
-      };
+    if (accessKeys === null || role === undefined || usesMachineCredentials(this.#settings)) return accessKeys;
+
+    if (this.#cachedKeys === null || Date.now() - this.#cachedKeys.fetchedAtMs > RENEWED_AFTER_MS) {
+      const keys = await assumeRole(service, role, accessKeys, allProperties(this.#settings));
+      this.#cachedKeys = { keys, fetchedAtMs: Date.now() };
+    }
     return this.#cachedKeys.keys;
   }
 }
@@ -252,36 +272,39 @@ export class BucketCredentialsProvider {
 async function assumeRole(
   service: StorageService,
   role: string,
-  own: StorageKeys,
+  accessKeys: StorageKeys,
   properties: Readonly<Record<string, string>>,
 ): Promise<StorageKeys> {
-  const { 'aws.s3.sts.endpoint': named, 'aws.s3.external_id': external } = properties;
-  const region = properties['aws.s3.sts.region'] || own.region;
-  const endpoint = named || `sts.${awsDomainOf(region)}`;
+  const { 'aws.s3.sts.endpoint': stsEndpoint, 'aws.s3.external_id': externalId } = properties;
+  const region = properties['aws.s3.sts.region'] || accessKeys.region;
+  const endpoint = stsEndpoint || `sts.${awsDomainOf(region)}`;
+
   const form = new URLSearchParams({
     Action: 'AssumeRole',
     Version: '2011-06-15',
     RoleArn: role,
     RoleSessionName: 'starrocks-ha',
-    ...(external && { ExternalId: external }),
+    ...(externalId && { ExternalId: externalId }),
   });
   const answer: StorageResponse = await service.send({
     method: 'POST',
     service: 'sts',
     body: form.toString(),
-    keys: { ...own, region },
+    keys: { ...accessKeys, region },
     url: new URL(endpoint.replace(/^(?!https?:\/\/)/i, 'https://')),
   });
+
   const [accessKeyId, secretAccessKey, sessionToken] = ['AccessKeyId', 'SecretAccessKey', 'SessionToken'].map(
     name => new RegExp(`<${name}>([^<]+)<`).exec(answer.body)?.[1],
   );
   if (accessKeyId && secretAccessKey && sessionToken)
-    return { accessKeyId, secretAccessKey, sessionToken, region: own.region };
-  const said = `${endpoint} answers ${answer.status} (${storageErrorText(answer)})`;
-  if (isTransientResponse(answer)) throw new Error(said);
+    return { accessKeyId, secretAccessKey, sessionToken, region: accessKeys.region };
+
+  const refusal = `${endpoint} answers ${answer.status} (${storageErrorText(answer)})`;
+  if (isTransientResponse(answer)) throw new Error(refusal);
   throw new AssumeRoleDeniedError({
     code: 'E_STORAGE',
-    message: `The keys of the bucket cannot assume the role ${role}: ${said}.`,
+    message: `The keys of the bucket cannot assume the role ${role}: ${refusal}.`,
     hint: 'Check that the role trusts the owner of these keys, and `aws.s3.external_id`.',
   });
 }

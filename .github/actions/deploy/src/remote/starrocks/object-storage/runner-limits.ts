@@ -26,19 +26,21 @@ const TLS_OF_NODE_JS =
 /** If the clocks agree within this time, the machine's own requests meet the same judgement of their time as ours. */
 const SAME_CLOCK_MS = 60_000;
 
-const clockLimit = ({ address, clock_skew_ms }: MachineRoute): RunnerLimit | null =>
-  Math.abs(clock_skew_ms) <= SAME_CLOCK_MS
-    ? null
-    : {
-        reason: `its clock differs from that of ${address} by ${Math.round(Math.abs(clock_skew_ms) / 1000)} s`,
-        hint: 'Set the clock of the computer that runs this command.',
-      };
+function clockLimit({ address, clock_skew_ms }: MachineRoute): RunnerLimit | null {
+  const skewMs = Math.abs(clock_skew_ms);
+  if (skewMs <= SAME_CLOCK_MS) return null;
+
+  return {
+    reason: `its clock differs from that of ${address} by ${Math.round(skewMs / 1000)} s`,
+    hint: 'Set the clock of the computer that runs this command.',
+  };
+}
 
 /** Returns the limit that has kept this computer from getting any answer; null if the nodes would get none either. */
-export function limitOfConnection(error: unknown, ask: MachineRoute): RunnerLimit | null {
+export function limitOfConnection(error: unknown, machine: MachineRoute): RunnerLimit | null {
   if (isForwardingForbidden(error))
     return {
-      reason: `the SSH server of ${ask.address} forwards no connection there`,
+      reason: `the SSH server of ${machine.address} forwards no connection there`,
       hint: `${ALLOW_FORWARDING_HINT}.`,
     };
 
@@ -55,17 +57,18 @@ export function limitOfConnection(error: unknown, ask: MachineRoute): RunnerLimi
       reason: `it cannot agree on TLS with the server (${refusedByTls})`,
       hint: 'Let the storage accept TLS 1.2 or later without a client certificate, and give it a key of at least 2048 bits.',
     };
-  return /CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/.test(code) ? clockLimit(ask) : null;
+
+  return /CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/.test(code) ? clockLimit(machine) : null;
 }
 
 /** Returns the limit for which the storage has refused a request; null if it would refuse the nodes too. */
-export function limitOfRefusal(refusal: StorageAnswer, ask: MachineRoute): RunnerLimit | null {
+export function limitOfRefusal(refusal: StorageAnswer, machine: MachineRoute): RunnerLimit | null {
   if (refusal.status === 501 && refusal.url.searchParams.has('list-type'))
     return {
       reason: 'it lists with ListObjectsV2, which the service refuses',
       hint: 'Update the service to a release that has it.',
     };
-  return storageErrorCode(refusal) === 'RequestTimeTooSkewed' ? clockLimit(ask) : null;
+  return storageErrorCode(refusal) === 'RequestTimeTooSkewed' ? clockLimit(machine) : null;
 }
 
 export const runnerLimitError = (place: string, { reason, hint }: RunnerLimit): RunnerLimitError =>

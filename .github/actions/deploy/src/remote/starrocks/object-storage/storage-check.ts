@@ -43,23 +43,31 @@ export type FrontendUpload = (location: string, isByPath: boolean) => Promise<st
  * @throws DeployError E_STORAGE, or what `upload` throws
  */
 export async function checkStorage(
-  ask: MachineRoute,
+  route: MachineRoute,
   settings: VolumeSettings,
   options: StorageOptions,
   upload?: FrontendUpload,
 ): Promise<{ readonly isByPath: boolean }> {
   const { location } = settings;
-  const use = <T>(work: (service: StorageService) => Promise<T>) => withStorageService(ask, settings, options, work);
-  if (!location.startsWith('s3://')) return use(service => service.open()).then(() => ({ isByPath: false }));
+  const withService = <T>(work: (service: StorageService) => Promise<T>) =>
+    withStorageService(route, settings, options, work);
+  if (!location.startsWith('s3://')) {
+    await withService(service => service.open());
+    return { isByPath: false };
+  }
+
   const name = probeName();
-  const probe = await use(service => checkBucket(service, settings, options.key, name));
+  const probe = await withService(service => checkBucket(service, settings, options.key, name));
   if (probe === null) return { isByPath: false };
+
   const { url, keys, isPathStyle, demandsChecksums } = probe;
   // Without keys, a service that refuses path-style addresses answers like one that wants a login.
   const passed = { isByPath: isPathStyle && keys !== null };
   if (upload === undefined || !demandsChecksums) return passed;
-  const uploaded = new URL(`${url}${objectUrlPath(await upload(location.replace(/\/*$/, `/${name}`), isPathStyle))}`);
-  const refusal = await use(service => firstRefusal(service, ['GET', 'DELETE'], { url: uploaded, keys }));
+
+  const uploadedName = await upload(location.replace(/\/*$/, `/${name}`), isPathStyle);
+  const uploaded = new URL(`${url}${objectUrlPath(uploadedName)}`);
+  const refusal = await withService(service => firstRefusal(service, ['GET', 'DELETE'], { url: uploaded, keys }));
   if (refusal === null) return passed;
   if (refusal.status !== 404) throw refusedError(location, refusal, options.key);
   throw new DeployError({
@@ -75,11 +83,11 @@ export async function checkStorage(
  * @throws DeployError E_STORAGE
  */
 export async function checkServiceAnswers(
-  ask: MachineRoute,
+  route: MachineRoute,
   settings: VolumeSettings,
   options: StorageOptions,
 ): Promise<void> {
-  await withStorageService(ask, settings, options, service =>
+  await withStorageService(route, settings, options, service =>
     settings.location.startsWith('s3://')
       ? atEitherAddress(service, settings, options.key, async address => {
           const refusal = await missingBucket(service, address);
@@ -115,12 +123,17 @@ async function checkBucket(
   const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketCredentialsProvider(settings).keys(service);
   const [byPath] = bucketUrls(service.endpoint, bucket);
+
   const attempt = async (address: string): Promise<Refusal | PassedStorageCheck> => {
     const url = new URL(`${address}${objectUrlPath(folder === '' ? name : `${folder}/${name}`)}`);
     const passed = { url, keys, isPathStyle: address === byPath, demandsChecksums: false };
     if (keys === null) return (await missingBucket(service, address)) ?? passed;
-    const refusal = await firstRefusal(service, ROUND_TRIP, { url, keys, withoutChecksum: true });
-    if (refusal === null || !/Content-MD5|checksum/i.test(storageErrorText(refusal))) return refusal ?? passed;
+
+    const plainRefusal = await firstRefusal(service, ROUND_TRIP, { url, keys, withoutChecksum: true });
+    if (plainRefusal === null) return passed;
+
+    const isAboutChecksum = /Content-MD5|checksum/i.test(storageErrorText(plainRefusal));
+    if (!isAboutChecksum) return plainRefusal;
     return (await firstRefusal(service, ROUND_TRIP, { url, keys })) ?? { ...passed, demandsChecksums: true };
   };
   return atEitherAddress(service, settings, key, attempt);
@@ -134,14 +147,18 @@ async function atEitherAddress<T extends object>(
   attempt: (address: string) => Promise<Refusal | T>,
 ): Promise<T> {
   const [byPath = '', byName] = bucketUrls(service.endpoint, parseS3Location(settings.location).bucket);
+
   const first = await attempt(byPath);
   if (!isRefusal(first)) return first;
+
   const second = byName === undefined ? first : await attempt(byName).catch(() => first);
   if (!isRefusal(second)) return second;
-  const telling = /Domain|Redirect|PathStyle/.test(storageErrorText(first)) ? second : first;
-  const limit = limitOfRefusal(telling, service.machine);
+
+  const refusesPathStyle = /Domain|Redirect|PathStyle/.test(storageErrorText(first));
+  const refusal = refusesPathStyle ? second : first;
+  const limit = limitOfRefusal(refusal, service.machine);
   throw limit === null
-    ? refusedError(settings.location, telling, key)
+    ? refusedError(settings.location, refusal, key)
     : runnerLimitError(service.endpoint.origin, limit);
 }
 
@@ -152,20 +169,21 @@ const isRefusal = (result: object): result is Refusal => 'status' in result;
  * @throws DeployError E_STORAGE
  */
 export async function* objectsInStorage(
-  ask: MachineRoute,
+  route: MachineRoute,
   settings: VolumeSettings,
   options: StorageOptions,
   pageSize = 1000,
 ): AsyncGenerator<string, void> {
   const { folder } = parseS3Location(settings.location);
-  const asked = { prefix: folder === '' ? '' : `${folder}/`, 'max-keys': String(pageSize) };
+  const parameters = { prefix: folder === '' ? '' : `${folder}/`, 'max-keys': String(pageSize) };
+
   const readPage = (from?: Continuation['next']) =>
-    withStorageService(ask, settings, options, async service => {
+    withStorageService(route, settings, options, async service => {
       const keys = await new BucketCredentialsProvider(settings).keys(service);
       return atEitherAddress<Continuation & { body: string }>(service, settings, options.key, async address => {
-        const answer = await sendPatiently(service, {
+        const answer = await sendWithRetries(service, {
           method: 'GET',
-          url: new URL(`${address}${listingQuery({ ...asked, ...from })}`),
+          url: new URL(`${address}${listingQuery({ ...parameters, ...from })}`),
           keys,
         });
         const continuation = continuationOf(answer);
@@ -173,11 +191,14 @@ export async function* objectsInStorage(
       });
     });
 
-  for (let page = await readPage(); page !== null; page = page.next === undefined ? null : await readPage(page.next))
+  let page = await readPage();
+  while (page !== null) {
     for (const [, name = ''] of page.body.matchAll(/<Key>([^<]+)</g)) yield unescapeXml(name);
+    page = page.next === undefined ? null : await readPage(page.next);
+  }
 }
 
-async function sendPatiently(service: StorageService, request: StorageRequest): Promise<StorageAnswer> {
+async function sendWithRetries(service: StorageService, request: StorageRequest): Promise<StorageAnswer> {
   let answer = await service.send(request);
   for (const ms of SHORT_RETRY_PAUSES_MS)
     if (isTransientResponse(answer)) answer = await sleep(ms).then(() => service.send(request));
@@ -186,15 +207,15 @@ async function sendPatiently(service: StorageService, request: StorageRequest): 
 
 /** Whether an object that is written at one endpoint appears at the other. @throws DeployError E_STORAGE */
 export async function isSameStorage(
-  ask: MachineRoute,
+  route: MachineRoute,
   written: VolumeSettings,
   read: VolumeSettings,
   options: StorageOptions,
 ): Promise<boolean> {
   const name = probeName();
   const send = (method: string, target: Target) =>
-    withStorageService(ask, written, options, service => firstRefusal(service, [method], target));
-  const probe = await withStorageService(ask, written, options, service =>
+    withStorageService(route, written, options, service => firstRefusal(service, [method], target));
+  const probe = await withStorageService(route, written, options, service =>
     checkBucket(service, written, options.key, `${name}/test`),
   );
   if (probe === null) return false;
@@ -202,7 +223,7 @@ export async function isSameStorage(
   try {
     await send('PUT', probe);
     const location = read.location.replace(/\/*$/, `/${name}`);
-    return (await objectsInStorage(ask, { ...read, location }, options).next()).done !== true;
+    return (await objectsInStorage(route, { ...read, location }, options).next()).done !== true;
   } finally {
     await send('DELETE', probe);
   }
@@ -219,7 +240,11 @@ async function firstRefusal(
   target: Target,
 ): Promise<Refusal | null> {
   for (const method of methods) {
-    const answer = await sendPatiently(service, { ...target, method, body: method === 'PUT' ? 'starrocks-ha\n' : '' });
+    const answer = await sendWithRetries(service, {
+      ...target,
+      method,
+      body: method === 'PUT' ? 'starrocks-ha\n' : '',
+    });
     if (answer.status >= 300) return { ...answer, method };
   }
   return null;
@@ -227,7 +252,7 @@ async function firstRefusal(
 
 /** Without keys no object can be written, but the service still says if the bucket does not exist. */
 async function missingBucket(service: StorageService, address: string): Promise<Refusal | null> {
-  const answer = await sendPatiently(service, { method: 'HEAD', url: new URL(`${address}/`), keys: null });
+  const answer = await sendWithRetries(service, { method: 'HEAD', url: new URL(`${address}/`), keys: null });
   if (answer.status >= 502) return { ...answer, method: 'HEAD' };
   // The answer to HEAD has no body to hold the code.
   return answer.status === 404 ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' } : null;

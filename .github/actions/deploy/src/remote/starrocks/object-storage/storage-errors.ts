@@ -13,8 +13,8 @@ export interface StorageAnswer {
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
 export const unescapeXml = (xml: string): string =>
-  xml.replace(/&(?:#(x?[\da-f]+)|(\w+));/gi, (all, code?: string, name = '') =>
-    code === undefined ? (ENTITIES[name] ?? all) : String.fromCodePoint(Number(`0${code}`)),
+  xml.replace(/&(?:#(x?[\da-f]+)|(\w+));/gi, (entity, code?: string, name = '') =>
+    code === undefined ? (ENTITIES[name] ?? entity) : String.fromCodePoint(Number(`0${code}`)),
   );
 
 const fieldOf = ({ body }: StorageAnswer, name: string): string =>
@@ -47,32 +47,37 @@ const NEEDED_RIGHTS: Readonly<Record<BucketKey, string>> = {
   shared_data: 'The cluster needs to list, read, write and delete there.',
 };
 
+const WRONG_REGION = /^(AuthorizationHeaderMalformed: .*region|PermanentRedirect|IllegalLocationConstraint)/;
+
 /** Returns what to do about a refused request. It names the keys only if the answer is about them. */
 export function storageRefusalHint(answer: StorageAnswer, key: BucketKey): string {
   const { url, status, body } = answer;
   const code = storageErrorCode(answer);
   const isPlain = url.protocol === 'http:';
   const useTls = `write \`https://\` before the endpoint ${placeOf(key, 'properties', 'RESTORE_ENDPOINT')}`;
+
   if (isTransientResponse(answer)) return 'It was asked several times. Run this again when the service works.';
   if (isPlain && /HTTP request.* HTTPS (server|port)/.test(body)) return `This port takes only TLS: ${useTls}.`;
   if (code === 'NoSuchBucket') return `Create the bucket, or correct \`${key}.location\`.`;
-  if (
-    /^(AuthorizationHeaderMalformed: .*region|PermanentRedirect|IllegalLocationConstraint)/.test(
-      storageErrorText(answer),
-    )
-  ) {
+
+  if (WRONG_REGION.test(storageErrorText(answer))) {
     const region = /^[\w-]+$/.exec(fieldOf(answer, 'Region'))?.[0] ?? 'REGION';
     return `The bucket is in another region. Write \`aws.s3.region: ${region}\` ${placeOf(key, 'properties', 'RESTORE_REGION')}. An endpoint must be of that region too.`;
   }
+
   if (code === 'RequestTimeTooSkewed')
     return 'Set the clock of the machine that runs this command, or that of the object storage.';
   if (code === 'InvalidObjectState')
     return 'The object is archived. Bring it back, and remove the lifecycle rule that archives objects.';
   if (/Quota|StorageFull/.test(code)) return 'Free space in the object storage, or raise the quota of the bucket.';
+
   if (/^(InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken(Id)?)$/.test(code))
     return `Check the keys ${placeOf(key, 'secrets', 'RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY')}.`;
-  if (code === 'AccessDenied' || (code === '' && [401, 403].includes(status)))
+
+  const isDenied = code === 'AccessDenied' || (code === '' && [401, 403].includes(status));
+  if (isDenied)
     return `Check the permissions of the keys, and the policy of the bucket. ${NEEDED_RIGHTS[key]}${isPlain ? ` If the policy demands TLS, ${useTls}.` : ''}`;
+
   return code === ''
     ? `Check that ${url.origin} is the address of an S3 service, and not of its console or another server.`
     : 'Fix what the object storage reports, and run this again.';
@@ -87,6 +92,7 @@ export function describeConnectionFailure(
   const { code = '', message } = error as NodeJS.ErrnoException;
   const reason = message.replace(/[.:\s]+$/, '');
   const place = placeOf(key, 'properties', 'RESTORE_ENDPOINT');
+
   // OpenSSL says this when the answer to its greeting is not TLS.
   if (/wrong version number|packet length too long/.test(message))
     return {
@@ -94,6 +100,7 @@ export function describeConnectionFailure(
       hint: `Give it a certificate. Or let the data travel unencrypted: write \`aws.s3.endpoint: http://${endpoint.host}\` ${place}.`,
     };
   if (/CERT/.test(code)) return { reason, hint: `Renew its certificate, or correct the endpoint ${place}.` };
+
   const otherScheme = {
     'http:': ' If it takes only TLS, write `https://` before it.',
     'https:': ' If it has no TLS, write `http://` before it.',

@@ -23,14 +23,15 @@ export interface VolumeSettings extends VolumeValues, Pick<BucketSettings, 'loca
  * Returns a bucket's settings from cluster.yaml with its secrets filled in.
  * @param values the values of environment variables, by name
  */
-export function volumeSettings(shared: BucketSettings, values: Readonly<Record<string, string>>): VolumeSettings {
-  const { location, properties, secrets } = shared;
-  const found = Object.entries(secrets).flatMap(([name, variable]) => {
+export function volumeSettings(bucket: BucketSettings, values: Readonly<Record<string, string>>): VolumeSettings {
+  const { location, properties, secrets } = bucket;
+  const given = Object.entries(secrets).flatMap(([name, variable]) => {
     const value = values[variable];
     return value === undefined ? [] : [[name, value] as const];
   });
-  const whole = found.length === Object.keys(secrets).length;
-  return { location, properties, variables: secrets, secrets: whole ? Object.fromEntries(found) : null };
+
+  const isComplete = given.length === Object.keys(secrets).length;
+  return { location, properties, variables: secrets, secrets: isComplete ? Object.fromEntries(given) : null };
 }
 
 /** Returns the settings with the endpoint that the cluster uses now. */
@@ -54,15 +55,16 @@ interface VolumeShown extends StorageVolume {
 
 /**
  * Returns the default volume. While there is none, returns the one that this tool has created, or else one at the
- * wanted location. null: there is no such volume.
+ * declared location. null: there is no such volume.
  */
 export async function readStorageVolume(
   sql: Pick<SqlConnection, 'query'>,
   settings: VolumeSettings,
 ): Promise<StorageVolume | null> {
-  const found = await findVolume(sql, settings);
-  if (found === null) return null;
-  const { shownProperties: _properties, comment: _comment, ...volume } = found;
+  const shown = await findVolume(sql, settings);
+  if (shown === null) return null;
+
+  const { shownProperties: _properties, comment: _comment, ...volume } = shown;
   return volume;
 }
 
@@ -188,17 +190,17 @@ export async function writeStorageVolume(
   const { location, secrets } = settings;
   const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
   const comment = sqlLiteral(commentAfterChange(existing?.comment ?? '', settings));
-  const all = {
+  const allProperties = {
     enabled: 'true',
     ...clearedProperties(existing?.shownProperties ?? {}),
     ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF),
     ...properties,
   };
-  const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
+  const changeable = Object.fromEntries(Object.entries(allProperties).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
 
   const statement =
     existing === null
-      ? `CREATE STORAGE VOLUME ${sqlName(name)} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`
+      ? `CREATE STORAGE VOLUME ${sqlName(name)} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(allProperties)})`
       : `ALTER STORAGE VOLUME ${sqlName(name)} COMMENT = ${comment}, SET (${propertyList(changeable)})`;
   try {
     await sql.query(statement);

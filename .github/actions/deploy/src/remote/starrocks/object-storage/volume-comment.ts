@@ -48,6 +48,7 @@ export function compareWithComment(
 ): Pick<StorageVolume, 'is_up_to_date' | 'keys_of_run'> {
   const [properties, salt = '', hash, ...replaced] = wordsOf(comment);
   const hasProperties = properties === shortHash(values.properties);
+
   if (values.secrets === null || hash === slowHash(sortedJson(values.secrets), salt))
     return { is_up_to_date: hasProperties };
   if (Object.keys(values.secrets).length === 0) return { is_up_to_date: false };
