@@ -23,27 +23,28 @@ export async function readIdCounters(
   tables: readonly ListedDataTable[],
   withHiddenRows: ReadonlySet<string>,
 ): Promise<Pick<MetadataGap, 'counters' | 'unread_counters'>> {
-  const own = tables.filter(table => isTableOfUser(table) && !table.isMaterializedView);
-  const found = (await queryEachTable(leader, own, readIdCounter)).filter(one => one !== null);
-  const counters = found.filter(one => 'highest_id' in one);
-  const doubtful = counters.map(qualifiedTableName).filter(name => withHiddenRows.has(name));
-  return {
-    counters,
-    unread_counters: [
-      ...found.filter(one => 'cause' in one),
-      ...doubtful.map((table): UnreadCounter => ({ table, cause: 'unreadable' })),
-    ].sort((a, b) => a.table.localeCompare(b.table)),
-  };
+  const userTables = tables.filter(table => isTableOfUser(table) && !table.isMaterializedView);
+  const readings = (await queryEachTable(leader, userTables, readIdCounter)).filter(reading => reading !== null);
+
+  const counters = readings.filter(reading => 'highest_id' in reading);
+  const unread = readings.filter(reading => 'cause' in reading);
+  const doubtful = counters
+    .map(qualifiedTableName)
+    .filter(table => withHiddenRows.has(table))
+    .map((table): UnreadCounter => ({ table, cause: 'unreadable' }));
+  return { counters, unread_counters: [...unread, ...doubtful].sort((a, b) => a.table.localeCompare(b.table)) };
 }
 
 async function readIdCounter(sql: SqlConnection, listed: ListedDataTable): Promise<IdCounter | UnreadCounter | null> {
   const { database, table } = listed;
   const unread = (cause: UnreadCounter['cause']): UnreadCounter => ({ table: qualifiedTableName(listed), cause });
+
   try {
     const [definition = {}] = await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`);
     const text = new SqlRowReader('SHOW CREATE TABLE', definition).text('Create Table');
     const [, column] = AUTO_INCREMENT_COLUMN.exec(text) ?? [];
     if (column === undefined) return null;
+
     const [row = {}] = await sql.query(
       `SELECT COALESCE(MAX(${sqlName(column)}), 0) AS highest FROM ${sqlName(database, table)}`,
     );
@@ -63,6 +64,7 @@ async function readIdCounter(sql: SqlConnection, listed: ListedDataTable): Promi
 export async function raiseCounter(sql: SqlConnection, { database, table, highest_id }: IdCounter): Promise<void> {
   const liftAbove = (id: string) =>
     sql.query(`ALTER TABLE ${sqlName(database, table)} AUTO_INCREMENT = ${BigInt(id) + 1n}`);
+
   try {
     await liftAbove(highest_id);
   } catch (error) {

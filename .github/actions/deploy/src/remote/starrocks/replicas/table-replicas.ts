@@ -29,29 +29,34 @@ export async function readTableReplication(
   pace?: SweepPace,
 ): Promise<TableReplication[]> {
   const groups = await readColocationGroups(leader.sql);
-  const read = async (sql: SqlConnection, of: ListedDataTable): Promise<TableReplication[]> => {
-    const rows = await sql.query(showPartitionsStatement(of)).catch(emptyRowsOnNotFoundError);
+
+  const readTable = async (sql: SqlConnection, listed: ListedDataTable): Promise<TableReplication[]> => {
+    const rows = await sql.query(showPartitionsStatement(listed)).catch(emptyRowsOnNotFoundError);
     const counts = wantedReplicaCounts(rows);
     if (counts.length === 0) return [];
+
+    const tableKind = rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole';
+    const tableId = listed.procPath.replace(/.*\//, '');
     return [
       {
-        database: of.database,
-        table: of.table,
+        database: listed.database,
+        table: listed.table,
         fewest_replicas: Math.min(...counts),
         most_replicas: Math.max(...counts),
-        kind: of.isMaterializedView ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
-        colocation_group: groups.get(of.procPath.replace(/.*\//, '')) ?? null,
+        kind: listed.isMaterializedView ? 'view' : tableKind,
+        colocation_group: groups.get(tableId) ?? null,
       },
     ];
   };
-  const found = await queryEachTable(leader, tables.filter(isTableOfUser), read, pace);
-  return found.flat().sort(byName);
+
+  const replications = await queryEachTable(leader, tables.filter(isTableOfUser), readTable, pace);
+  return replications.flat().sort(byName);
 }
 
 /** A person waits for this sweep. The leader still works on one statement at a time, so writers get their turn. */
 const FOR_A_REPORT: SweepPace = { statementsAtOnce: 1, tablesPerBatch: 16 };
 
-/** Reads the same of all tables, for a command that only reports. */
+/** Reads the replica counts of all tables, for a command that only reports. */
 export const surveyTableReplication = async (leader: LeaderConnections): Promise<TableReplication[]> =>
   readTableReplication(leader, await listDataTables(leader.sql), FOR_A_REPORT);
 
@@ -73,6 +78,7 @@ async function readColocationGroups(sql: SqlConnection): Promise<Map<string, Col
 export async function readTabletCloneError(sql: SqlConnection): Promise<string | null> {
   const rows = await sql.query("SHOW PROC '/cluster_balance/pending_tablets'");
   const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');
+
   // Group the messages without their numbers, because the same error names different ids each time.
   const kinds = [...groupBy(messages, message => message.replace(/\d+/g, '')).values()];
   return kinds.toSorted((a, b) => b.length - a.length)[0]?.[0] ?? null;

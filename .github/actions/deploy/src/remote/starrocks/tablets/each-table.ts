@@ -21,10 +21,10 @@ const TABLES_PER_CONNECTION = 16;
 
 /** Returns every table that has data on BEs, also those on which the user has no right. */
 export async function listDataTables(sql: SqlConnection): Promise<ListedDataTable[]> {
-  const found: ListedDataTable[][] = [];
+  const tablesByDatabase: ListedDataTable[][] = [];
   for (const database of await listDatabases(sql))
-    found.push(await readDataTables(sql, database).catch(emptyRowsOnNotFoundError));
-  return found.flat();
+    tablesByDatabase.push(await readDataTables(sql, database).catch(emptyRowsOnNotFoundError));
+  return tablesByDatabase.flat();
 }
 
 export const isTableOfUser = ({ database }: Pick<ListedDataTable, 'database'>): boolean =>
@@ -43,9 +43,9 @@ export interface LeaderConnections {
 async function connectionsForDistance(sql: SqlConnection): Promise<number> {
   let roundTripMs = Number.POSITIVE_INFINITY;
   for (let tries = 0; tries < 5; tries += 1) {
-    const began = performance.now();
+    const beganAtMs = performance.now();
     await (sql.ping?.() ?? sql.query(FORWARD_TO_LEADER));
-    roundTripMs = Math.min(roundTripMs, performance.now() - began);
+    roundTripMs = Math.min(roundTripMs, performance.now() - beganAtMs);
   }
   return Math.ceil(roundTripMs / WORK_PER_TABLE_MS);
 }
@@ -64,17 +64,21 @@ const GENTLE: SweepPace = { statementsAtOnce: 1, tablesPerBatch: 1 };
 export const HURRIED: SweepPace = { statementsAtOnce: 3, tablesPerBatch: 16 };
 
 /** A batch of several tables has no more replicas than one statement may list, so it needs no more memory. */
-function* batchesOf(tables: readonly ListedDataTable[], most: number): Generator<ListedDataTable[]> {
-  let [batch, replicas]: [ListedDataTable[], number] = [[], 0];
+function* batchesOf(tables: readonly ListedDataTable[], maxTables: number): Generator<ListedDataTable[]> {
+  let batch: ListedDataTable[] = [];
+  let replicas = 0;
+
   for (const table of tables) {
-    const fits = batch.length < most && replicas + table.replicaCount <= REPLICAS_PER_STATEMENT;
+    const fits = batch.length < maxTables && replicas + table.replicaCount <= REPLICAS_PER_STATEMENT;
     if (batch.length > 0 && !fits) {
       yield batch;
-      [batch, replicas] = [[], 0];
+      batch = [];
+      replicas = 0;
     }
     batch.push(table);
     replicas += table.replicaCount;
   }
+
   if (batch.length > 0) yield batch;
 }
 
@@ -85,19 +89,23 @@ export async function queryEachTable<T>(
   ask: (sql: SqlConnection, table: ListedDataTable) => Promise<T>,
   { statementsAtOnce, tablesPerBatch }: SweepPace = GENTLE,
 ): Promise<T[]> {
-  const left = [...batchesOf(tables, tablesPerBatch)].values();
+  const batches = [...batchesOf(tables, tablesPerBatch)].values();
   const answers: T[] = [];
-  const work = async (own: SqlConnection): Promise<void> => {
+  const work = async (connection: SqlConnection): Promise<void> => {
     // All connections take from the same iterator.
-    for (const batch of left) {
-      const shared = batch.length > 1 ? withBatchedReads(own) : own;
+    for (const batch of batches) {
+      const shared = batch.length > 1 ? withBatchedReads(connection) : connection;
       answers.push(...(await Promise.all(batch.map(table => ask(shared, table)))));
     }
   };
-  const useful = Math.min(MOST_CONNECTIONS, Math.ceil(tables.length / TABLES_PER_CONNECTION));
-  const further = useful > 1 ? Math.min(useful, statementsAtOnce * (await connectionsForDistance(sql))) - 1 : 0;
+
+  const usefulCount = Math.min(MOST_CONNECTIONS, Math.ceil(tables.length / TABLES_PER_CONNECTION));
+  const connectionCount =
+    usefulCount > 1 ? Math.min(usefulCount, statementsAtOnce * (await connectionsForDistance(sql))) : 1;
+  const workOnNewConnection = () => open().then(work, () => undefined);
+
   // If an FE has no further connection to give, the first one asks for all tables.
-  await Promise.all([work(sql), ...Array.from({ length: further }, () => open().then(work, () => undefined))]);
+  await Promise.all([work(sql), ...Array.from({ length: connectionCount - 1 }, workOnNewConnection)]);
   return answers;
 }
 
@@ -112,6 +120,7 @@ export async function withLeaderConnections<T>(
     sessions.push(session);
     return session.connect();
   };
+
   try {
     return await work({ sql: await open(), open });
   } finally {

@@ -30,29 +30,18 @@ export interface BackendHoldings {
 export async function readMetadataGap(leader: LeaderConnections, holdings: BackendHoldings): Promise<MetadataGap> {
   const tables = await listDataTables(leader.sql);
   // These come first: a write that is published in the meantime must not count as missed.
-  const committed = await readCommittedVersions(leader.sql);
-  const strangers = new Set(holdings.storedTabletIds);
-  const [withoutReplica, withHiddenRows] = [new Set<string>(), new Set<string>()];
-  const lagging = await queryEachTable(leader, tables, async (sql, listed) => {
-    const { database, table, procPath } = listed;
-    const found: LaggingPartition[] = [];
-    for (const folder of [`${procPath}/partitions`, `${procPath}/temp_partitions`]) {
-      const rows = await showProc(sql, folder);
-      if (isTableOfUser(listed) && rows.some(hidesItsRows)) withHiddenRows.add(qualifiedTableName(listed));
-      for (const { id, visibleVersion: fe_version } of parseTablePartitions(rows)) {
-        const tablets = await readTabletVersions(sql, `${folder}/${id}`, holdings);
-        for (const tablet of tablets.keys()) strangers.delete(tablet);
-        if (isTableOfUser(listed) && [...tablets.values()].includes(NO_REPLICA))
-          withoutReplica.add(qualifiedTableName(listed));
-        const versions = [...new Set(tablets.values())].filter(version => version > 0);
-        const [be_version, pending] = [Math.max(0, ...versions), committed.get(id) ?? 0];
-        if (be_version <= Math.max(fe_version, pending)) continue;
-        const state = pending > fe_version ? 'publishing' : versions.length > 1 ? 'torn' : 'whole';
-        found.push({ database, table, id, fe_version, be_version, state });
-      }
-    }
-    return found;
-  });
+  const committedVersions = await readCommittedVersions(leader.sql);
+
+  const sweep: GapSweep = {
+    holdings,
+    committedVersions,
+    unlistedTabletIds: new Set(holdings.storedTabletIds),
+    withoutReplica: new Set(),
+    withHiddenRows: new Set(),
+  };
+  const lagging = await queryEachTable(leader, tables, (sql, table) => readLaggingPartitions(sql, table, sweep));
+  const { unlistedTabletIds, withoutReplica, withHiddenRows } = sweep;
+
   const partitions = lagging.flat().sort((a, b) => Number(a.id) - Number(b.id));
   const showsAllRows = partitions.every(({ state }) => state === 'torn');
   return {
@@ -60,8 +49,51 @@ export async function readMetadataGap(leader: LeaderConnections, holdings: Backe
     tables_without_replica: [...withoutReplica].sort(),
     tables_with_hidden_rows: [...withHiddenRows].sort(),
     ...(await readIdCounters(leader, showsAllRows ? tables : [], withHiddenRows)),
-    unknown_tablets: await describeUnknownTablets(leader.sql, [...strangers].sort(), tables),
+    unknown_tablets: await describeUnknownTablets(leader.sql, [...unlistedTabletIds].sort(), tables),
   };
+}
+
+/** The inputs of the visit to all tables, and the sets that each table adds to or takes from. */
+interface GapSweep {
+  readonly holdings: BackendHoldings;
+  readonly committedVersions: ReadonlyMap<string, number>;
+  /** The stored tablets that no table has listed so far. */
+  readonly unlistedTabletIds: Set<string>;
+  readonly withoutReplica: Set<string>;
+  readonly withHiddenRows: Set<string>;
+}
+
+/** Returns the partitions of one table of which the BEs have a newer version than the FE, and updates `sweep`. */
+async function readLaggingPartitions(
+  sql: SqlConnection,
+  listed: ListedDataTable,
+  sweep: GapSweep,
+): Promise<LaggingPartition[]> {
+  const { database, table, procPath } = listed;
+  const name = qualifiedTableName(listed);
+  const lagging: LaggingPartition[] = [];
+
+  for (const folder of [`${procPath}/partitions`, `${procPath}/temp_partitions`]) {
+    const rows = await showProc(sql, folder);
+    if (isTableOfUser(listed) && rows.some(hidesItsRows)) sweep.withHiddenRows.add(name);
+
+    for (const { id, visibleVersion: fe_version } of parseTablePartitions(rows)) {
+      const tablets = await readTabletVersions(sql, `${folder}/${id}`, sweep.holdings);
+      for (const tabletId of tablets.keys()) sweep.unlistedTabletIds.delete(tabletId);
+      if (isTableOfUser(listed) && [...tablets.values()].includes(NO_REPLICA)) sweep.withoutReplica.add(name);
+
+      const versions = [...new Set(tablets.values())].filter(version => version > 0);
+      const be_version = Math.max(0, ...versions);
+      const committedVersion = sweep.committedVersions.get(id) ?? 0;
+      if (be_version <= Math.max(fe_version, committedVersion)) continue;
+
+      const stateOnBes = versions.length > 1 ? 'torn' : 'whole';
+      const state = committedVersion > fe_version ? 'publishing' : stateOnBes;
+      lagging.push({ database, table, id, fe_version, be_version, state });
+    }
+  }
+
+  return lagging;
 }
 
 /** Releases without the column DataVersion do not have this fault. */
@@ -80,11 +112,13 @@ async function readTabletVersions(
   for (const { IndexId: index = '', State: state } of await showProc(sql, partitionPath)) {
     // A schema change is still building such an index.
     if (state === 'SHADOW') continue;
+
     for (const row of await showProc(sql, `${partitionPath}/${sanitizeNumericId(index)}`)) {
       const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…'", row);
       // The FE keeps the last replica of a tablet on a lost disk, and marks it as bad.
       const isThere = reportingBackendIds.has(columns.text('BackendId')) && row['IsBad'] !== 'true';
-      const [tablet, version] = [columns.text('TabletId'), isThere ? columns.number('Version') : NO_REPLICA];
+      const tablet = columns.text('TabletId');
+      const version = isThere ? columns.number('Version') : NO_REPLICA;
       versions.set(tablet, Math.max(version, versions.get(tablet) ?? NO_REPLICA));
     }
   }
@@ -95,12 +129,13 @@ async function readTabletVersions(
 async function readCommittedVersions(sql: SqlConnection): Promise<Map<string, number>> {
   const list = (path: string) => sql.query(`SHOW PROC '/transactions/${path}'`);
   const versions = new Map<string, number>();
+
   for (const { DbId: database = '' } of await sql.query("SHOW PROC '/transactions'")) {
     const running = `${sanitizeNumericId(database)}/running`;
-    for (const { TransactionId: id = '', TransactionStatus: status } of await list(running).catch(
-      emptyRowsOnNotFoundError,
-    )) {
+    const transactions = await list(running).catch(emptyRowsOnNotFoundError);
+    for (const { TransactionId: id = '', TransactionStatus: status } of transactions) {
       if (status !== 'COMMITTED') continue;
+
       const transaction = `${running}/${sanitizeNumericId(id)}`;
       for (const { TableId: table = '' } of await list(transaction)) {
         for (const row of await list(`${transaction}/${sanitizeNumericId(table)}`)) {
@@ -123,30 +158,33 @@ async function describeUnknownTablets(
   ids: readonly string[],
   tables: readonly ListedDataTable[],
 ): Promise<UnknownTablets[]> {
-  const names = new Map(tables.map(one => [one.procPath.split('/')[1], `${one.database}.${one.table}`]));
-  const found: { id: string; owner: string; rows: number | null }[] = [];
+  const namesById = new Map(
+    tables.map(({ procPath, database, table }) => [procPath.split('/')[1], `${database}.${table}`]),
+  );
+  const unknown: { id: string; owner: string; rows: number | null }[] = [];
+
   for (const id of ids) {
     // The FE also knows tablets that no table lists, such as those in its recycle bin.
     const [place = {}] = await sql.query(`SHOW TABLET ${sanitizeNumericId(id)}`);
     if (new SqlRowReader('SHOW TABLET', place).number('IndexId') !== -1) continue;
-    const replicas = found.length < MOST_DESCRIBED_TABLETS ? await sql.query(storedTabletStatement(id)) : [];
+
+    const replicas = unknown.length < MOST_DESCRIBED_TABLETS ? await sql.query(storedTabletStatement(id)) : [];
     // The folder of a dropped tablet stays for some minutes.
     if (replicas.length > 0 && replicas.every(row => row['STATE'] === 'SHUTDOWN')) continue;
-    const table = replicas[0]?.['TABLE_ID'];
-    found.push(
-      table === undefined
-        ? { id, owner: 'unknown tables', rows: null }
-        : {
-            id,
-            owner: names.get(table) ?? `the unknown table ${table}`,
-            rows: Math.max(...replicas.map(row => Number(row['NUM_ROW']))),
-          },
-    );
+
+    const tableId = replicas[0]?.['TABLE_ID'];
+    if (tableId === undefined) {
+      unknown.push({ id, owner: 'unknown tables', rows: null });
+    } else {
+      const owner = namesById.get(tableId) ?? `the unknown table ${tableId}`;
+      unknown.push({ id, owner, rows: Math.max(...replicas.map(row => Number(row['NUM_ROW']))) });
+    }
   }
-  return [...groupBy(found, one => one.owner)].map(([owner, own]) => ({
+
+  return [...groupBy(unknown, tablet => tablet.owner)].map(([owner, tablets]) => ({
     owner,
-    tablet_ids: own.map(({ id }) => id),
-    row_count: own[0]?.rows === null ? null : own.reduce((sum, { rows }) => sum + (rows ?? 0), 0),
+    tablet_ids: tablets.map(({ id }) => id),
+    row_count: tablets[0]?.rows === null ? null : tablets.reduce((sum, { rows }) => sum + (rows ?? 0), 0),
   }));
 }
 

@@ -31,14 +31,17 @@ export async function readDrains(leader: LeaderConnections, backends: readonly B
   const draining = backends.filter(hasTabletsToDrain);
   const tasks = await sql.query("SHOW PROC '/tasks'");
   const is_copying = tasks.some(({ TaskType: type, TotalNum: count }) => type === 'CLONE' && Number(count) > 0);
+
   const mayBeStranded = !is_copying && draining.some(row => !row.alive);
   const readings: HoldsOfBackend[] = [
     mayBeStranded ? await readStrandedTablets(leader, backends) : () => [],
     await readTransactionHolds(sql),
     await readColocationHolds(sql),
   ];
+
   const isExplained = draining.some(({ id, alive }) => alive && readings.some(holdsOf => holdsOf(id).length > 0));
   if (!is_copying && !isExplained) readings.push(await readRecycledTablets(leader, backends));
+
   const holds = draining.map(({ id }) => [id, readings.flatMap(holdsOf => holdsOf(id))] as const);
   return { is_copying, holds_by_backend_id: Object.fromEntries(holds), clone_error: await readTabletCloneError(sql) };
 }
@@ -68,31 +71,37 @@ async function readWaitingTablets(sql: SqlConnection): Promise<WaitingTablet[]> 
     })
     // On a busy cluster, those that began to wait last only wait for the writes of this moment.
     .sort((a, b) => a.lastTransactionId - b.lastTransactionId);
-  const found: WaitingTablet[] = [];
+
+  const tablets: WaitingTablet[] = [];
   for (const { id, lastTransactionId } of waiting.slice(0, MOST_TABLETS_LOOKED_UP)) {
     const tablet = await findTablet(sql, id);
     if (tablet === null) continue;
     const replicas = await sql.query(`SHOW PROC '/dbs/${tablet.path}'`).catch(emptyRowsOnNotFoundError);
-    found.push({ ...tablet, lastTransactionId, backendIds: replicas.map(row => row['BackendId'] ?? '') });
+    tablets.push({ ...tablet, lastTransactionId, backendIds: replicas.map(row => row['BackendId'] ?? '') });
   }
-  return found;
+  return tablets;
 }
 
 async function readTransactionHolds(sql: SqlConnection): Promise<HoldsOfBackend> {
   const waiting = await readWaitingTablets(sql);
-  const old: { readonly transaction: OpenTransaction; readonly tableIds: readonly string[] }[] = [];
-  for (const transaction of await readOpenTransactions(sql, databasesOf(waiting)))
+  const oldTransactions: { readonly transaction: OpenTransaction; readonly tableIds: readonly string[] }[] = [];
+  for (const transaction of await readOpenTransactions(sql, databasesOf(waiting))) {
     if (transaction.age_seconds >= OLD_TRANSACTION_SECONDS)
-      old.push({ transaction, tableIds: await readTableIdsOfTransaction(sql, transaction) });
+      oldTransactions.push({ transaction, tableIds: await readTableIdsOfTransaction(sql, transaction) });
+  }
+
   const holdersOf = ({ database, tableId, lastTransactionId }: WaitingTablet) => {
-    const older = old.filter(({ transaction: one }) => one.database.id === database.id && +one.id <= lastTransactionId);
-    const known = older.filter(({ tableIds }) => tableIds.includes(tableId));
+    const older = oldTransactions.filter(
+      ({ transaction }) => transaction.database.id === database.id && Number(transaction.id) <= lastTransactionId,
+    );
+    const writers = older.filter(({ tableIds }) => tableIds.includes(tableId));
     // A transaction that still loads shows no table, so it is the cause only if no other one is.
-    return known.length > 0 ? known : older.filter(({ tableIds }) => tableIds.length === 0);
+    return writers.length > 0 ? writers : older.filter(({ tableIds }) => tableIds.length === 0);
   };
+
   return backendId => {
     const holders = new Set(waiting.filter(({ backendIds }) => backendIds.includes(backendId)).flatMap(holdersOf));
-    const [oldest, ...others] = old.flatMap(one => (holders.has(one) ? one.transaction : []));
+    const [oldest, ...others] = oldTransactions.filter(old => holders.has(old)).map(({ transaction }) => transaction);
     return oldest === undefined ? [] : [{ kind: 'transactions', transactions: [oldest, ...others] }];
   };
 }
@@ -100,6 +109,7 @@ async function readTransactionHolds(sql: SqlConnection): Promise<HoldsOfBackend>
 async function readColocationHolds(sql: SqlConnection): Promise<HoldsOfBackend> {
   const listed = await listColocationGroups(sql);
   if (listed.length === 0) return () => [];
+
   const databases = new Map((await listDatabases(sql)).map(({ id, name }) => [id, name]));
   const groups: { readonly tables: readonly string[]; readonly backendIds: ReadonlySet<string> }[] = [];
   for (const { databaseId, groupId, tableNames } of listed) {
@@ -110,10 +120,12 @@ async function readColocationHolds(sql: SqlConnection): Promise<HoldsOfBackend> 
       backendIds: new Set(buckets.flatMap(bucket => bucket['BackendIds']?.match(/\d+/g) ?? [])),
     });
   }
+
   const settings = await readFeSettingsLike(sql, 'tablet_sched%');
   // A release without the wait moves buckets at once.
   const quiet_seconds =
     settings.get(COLOCATE_SETTINGS.isOff) === 'true' ? null : Number(settings.get(COLOCATE_SETTINGS.quietSeconds) ?? 0);
+
   return backendId => {
     const tables = new Set(groups.flatMap(group => (group.backendIds.has(backendId) ? group.tables : [])));
     return tables.size === 0 ? [] : [{ kind: 'colocated', tables: [...tables].sort(), quiet_seconds }];

@@ -14,6 +14,7 @@ class TabletGrouper {
     const flawed_backend_ids = replicas
       .flatMap(({ flaw, backendId }) => (flaw === null || flaw === 'missing' ? [] : backendId))
       .sort();
+
     const key = `${is_internal} ${wanted_replicas} ${complete_backend_ids} ${flawed_backend_ids}`;
     const group = this.#groups.get(key);
     if (group === undefined) {
@@ -27,6 +28,7 @@ class TabletGrouper {
       });
       return;
     }
+
     group.tablet_count += 1;
     if (group.tables.at(-1) !== name) group.tables.push(name);
   }
@@ -46,21 +48,27 @@ export async function readReplicaMap(
   context: SweepContext,
   depth: ReplicaDepth,
 ): Promise<ReplicaMap> {
-  const [unhealthy, healthy] = [new TabletGrouper(), new TabletGrouper()];
+  const unhealthy = new TabletGrouper();
+  const healthy = new TabletGrouper();
   const lags = new Map<string, number>();
+
   await queryEachTable(leader, tables, async (sql, table) => {
     const reader = new TableTablets(sql, table, context);
     if (depth === 'unhealthy' && (await reader.oddReplicas())?.every(({ flaw }) => flaw === null)) return;
+
     const name = qualifiedTableName(table);
+    const isInternal = !isTableOfUser(table);
     for (const tablet of await reader.all()) {
       const isWhole = tablet.replicas.filter(({ flaw }) => flaw === null).length >= tablet.wantedReplicas;
-      if (isWhole && depth === 'all') healthy.add(name, !isTableOfUser(table), tablet);
+      if (isWhole && depth === 'all') healthy.add(name, isInternal, tablet);
       if (isWhole) continue;
-      unhealthy.add(name, !isTableOfUser(table), tablet);
+
+      unhealthy.add(name, isInternal, tablet);
       for (const { versionsBehind } of tablet.replicas)
         if (versionsBehind > (lags.get(name) ?? 0)) lags.set(name, versionsBehind);
     }
   });
+
   return {
     unhealthy: unhealthy.groups,
     healthy: depth === 'all' ? knownValue(healthy.groups) : NOT_READ,

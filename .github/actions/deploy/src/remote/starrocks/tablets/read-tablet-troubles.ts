@@ -33,15 +33,21 @@ export async function readTabletTroubles(
 ): Promise<TabletTroubles> {
   const context = await readSweepContext(leader.sql, backends, statistic);
   const alive = new Set(backends.flatMap(row => (row.alive ? row.id : [])));
+
   const count = async (sql: SqlConnection, table: ListedDataTable) => {
-    const found = await countTroubles(new TableTablets(sql, table, context), alive);
+    const troubles = await countTroubles(new TableTablets(sql, table, context), alive);
     // StarRocks waits for a BE that has just stopped, and so does this warning.
-    const waits = !statistic.unhealthyDatabases.has(table.database);
-    return { ...found, ...(waits && { lacking_replica: 0, missing_replicas: 0 }), name: qualifiedTableName(table) };
+    const isAwaited = !statistic.unhealthyDatabases.has(table.database);
+    return {
+      ...troubles,
+      ...(isAwaited && { lacking_replica: 0, missing_replicas: 0 }),
+      name: qualifiedTableName(table),
+    };
   };
   const counts = await queryEachTable(leader, tables.filter(isTableOfUser), count, HURRIED);
+
   const byTable = (kind: keyof TabletTroubles): TabletsByTable =>
-    Object.fromEntries(counts.filter(one => one[kind] > 0).map(one => [one.name, one[kind]]));
+    Object.fromEntries(counts.filter(table => table[kind] > 0).map(table => [table.name, table[kind]]));
   return {
     unreadable: byTable('unreadable'),
     lacking_replica: byTable('lacking_replica'),
@@ -57,29 +63,31 @@ async function countTroubles(
 ): Promise<Record<keyof TabletTroubles, number>> {
   const isReadable = ({ flaw, backendId }: TabletReplica) => flaw === null && alive.has(backendId);
   const isLost = ({ flaw, backendId }: TabletReplica) => flaw === 'bad' || flaw === 'cloning' || !alive.has(backendId);
+
   const odd = await reader.oddReplicas();
   if (odd !== null) {
-    const hit = [
-      ...groupBy(
-        odd.filter(replica => !isReadable(replica)),
-        ({ tabletId }) => tabletId,
-      ).values(),
-    ];
-    const most = hit.reduce((count, replicas) => Math.max(count, replicas.length), 0);
+    const unreadable = odd.filter(replica => !isReadable(replica));
+    const unreadableByTablet = [...groupBy(unreadable, ({ tabletId }) => tabletId).values()];
+    const mostUnreadable = unreadableByTablet.reduce((count, replicas) => Math.max(count, replicas.length), 0);
+
     // Only all replicas tell whether a clone replaces a lost one, or just moves one for balance.
-    const isPlain = odd.every(({ flaw }) => flaw !== 'cloning');
-    if (most === 0 || (isPlain && (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > most)))
+    const hasNoClone = odd.every(({ flaw }) => flaw !== 'cloning');
+    const isEachTabletReadable =
+      mostUnreadable === 0 ||
+      (hasNoClone && (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > mostUnreadable));
+    if (isEachTabletReadable)
       return {
         unreadable: 0,
-        lacking_replica: hit.filter(replicas => replicas.some(isLost)).length,
+        lacking_replica: unreadableByTablet.filter(replicas => replicas.some(isLost)).length,
         missing_replicas: odd.filter(isLost).length,
         in_error_state: 0,
       };
   }
+
   const tablets = await reader.all();
   const readable = tablets.filter(({ replicas }) => replicas.some(isReadable));
   const missing = readable
-    .map(one => one.wantedReplicas - one.replicas.filter(replica => !isLost(replica)).length)
+    .map(({ wantedReplicas, replicas }) => wantedReplicas - replicas.filter(replica => !isLost(replica)).length)
     .filter(count => count > 0);
   return {
     unreadable: tablets.length - readable.length,

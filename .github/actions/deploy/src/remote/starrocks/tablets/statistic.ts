@@ -27,7 +27,7 @@ type Count = Exclude<keyof DatabaseStatistic, 'id' | 'database'>;
 const sumOf = (rows: readonly DatabaseStatistic[], count: Count): number =>
   rows.reduce((sum, row) => sum + row[count], 0);
 
-const disturbed = (): SqlFailure =>
+const disturbedError = (): SqlFailure =>
   new SqlFailure('busy', `another client keeps running ${SHOW_STATISTIC} at the same time`);
 
 function parseRow(row: SqlRow): DatabaseStatistic {
@@ -46,17 +46,16 @@ function parseRow(row: SqlRow): DatabaseStatistic {
  * a database, so the larger number counts.
  */
 export function parseTabletTotals(rows: readonly SqlRow[]): KnownOrUnknown<TabletTotals> {
-  const all = rows.map(parseRow);
-  const last = all.pop();
+  const databases = rows.map(parseRow);
+  const last = databases.pop();
   if (last?.id !== 'Total') return unknownWithReason('the answer has no totals');
-  const larger = (count: Count): number => Math.max(last[count], sumOf(all, count));
+
+  const larger = (count: Count): number => Math.max(last[count], sumOf(databases, count));
+  const internalDatabases = databases.filter(row => !isTableOfUser(row));
   return knownValue({
     total: last.total,
     unhealthy: larger('unhealthy'),
-    unhealthy_internal: sumOf(
-      all.filter(row => !isTableOfUser(row)),
-      'unhealthy',
-    ),
+    unhealthy_internal: sumOf(internalDatabases, 'unhealthy'),
     inconsistent: larger('inconsistent'),
   });
 }
@@ -97,27 +96,35 @@ async function readOnce(
   const rows = await sql.query(SHOW_STATISTIC);
   const totals = parseTabletTotals(rows);
   if (!totals.known) throw unreadableAnswerError(SHOW_STATISTIC, 'has no totals');
+
   // The totals do without this column, because `look` also reads releases that are older than it.
   const databases = rows.map(row => ({
     ...parseRow(row),
     inErrorState: new SqlRowReader(SHOW_STATISTIC, row).number('ErrorStateTabletNum'),
   }));
-  if (databases.pop()?.inErrorState !== databases.reduce((sum, row) => sum + row.inErrorState, 0)) throw disturbed();
-  const [errorStateTabletIds, unhealthyTabletIds] = [new Set<string>(), new Set<string>()];
+  const totalRow = databases.pop();
+  const sumInErrorState = databases.reduce((sum, row) => sum + row.inErrorState, 0);
+  if (totalRow?.inErrorState !== sumInErrorState) throw disturbedError();
+
+  const errorStateTabletIds = new Set<string>();
+  const unhealthyTabletIds = new Set<string>();
   for (const { id, database, unhealthy, inErrorState } of databases) {
     const mayHideBadReplicas = unhealthy > 0 && (await hasViews(database));
     if (inErrorState === 0 && !mayHideBadReplicas) continue;
+
     const [row] = await sql.query(`SHOW PROC '/statistic/${sanitizeNumericId(id)}'`).catch(emptyRowsOnNotFoundError);
     // The database was dropped in the meantime.
     if (row === undefined) continue;
+
     const collect = (column: string, expected: number, into: Set<string>): void => {
       const listed = new SqlRowReader("SHOW PROC '/statistic/…'", row).text(column).match(/\d+/g) ?? [];
-      if (listed.length < expected) throw disturbed();
+      if (listed.length < expected) throw disturbedError();
       for (const tablet of listed) into.add(tablet);
     };
     collect('ErrorStateTablets', inErrorState, errorStateTabletIds);
     if (mayHideBadReplicas) collect('UnhealthyTablets', unhealthy, unhealthyTabletIds);
   }
+
   const unhealthyDatabases = new Set(databases.flatMap(row => (row.unhealthy > 0 ? row.database : [])));
   return { totals: totals.value, unhealthyDatabases, errorStateTabletIds, unhealthyTabletIds };
 }

@@ -33,43 +33,54 @@ export async function readStrandedTablets(
   const dead = new Set(backends.flatMap(row => (!row.alive && hasTabletsToDrain(row) ? row.id : [])));
   const context = plainSweepContext(backends);
   const isNearEnd = backends.every(row => !dead.has(row.id) || row.tablet_num <= FEW_TABLETS);
-  const ask = async (sql: SqlConnection, table: ListedDataTable): Promise<Share[]> => {
+
+  const readShares = async (sql: SqlConnection, table: ListedDataTable): Promise<Share[]> => {
     const reader = new TableTablets(sql, table, context);
     const odd = await reader.oddReplicas();
     if (odd?.every(({ backendId }) => !dead.has(backendId))) return [];
     if (odd !== null && !isNearEnd && (await keepsReplicaOfEach(reader, odd)))
       return sharesOf(table, odd, dead, () => true);
+
     const replicas = await reader.everyReplica();
     // A BE that is down and stays may come back with its replica, so nobody is told to give that table up.
-    const kept = new Set(replicas.flatMap(one => (one.flaw === null && !dead.has(one.backendId) ? one.tabletId : [])));
-    return sharesOf(table, replicas, dead, id => kept.has(id));
+    const keptReplicas = replicas.filter(({ flaw, backendId }) => flaw === null && !dead.has(backendId));
+    const keptTabletIds = new Set(keptReplicas.map(({ tabletId }) => tabletId));
+    return sharesOf(table, replicas, dead, id => keptTabletIds.has(id));
   };
-  const shares = (await queryEachTable(leader, await listDataTables(leader.sql), ask, HURRIED)).flat();
+
+  const shares = (await queryEachTable(leader, await listDataTables(leader.sql), readShares, HURRIED)).flat();
   // Count last: a tablet that left during the sweep would otherwise seem to belong to no table.
-  const after = parseBackendRows(await leader.sql.query('SHOW BACKENDS'));
+  const rowsAfterSweep = parseBackendRows(await leader.sql.query('SHOW BACKENDS'));
+
   return backendId => {
     if (!dead.has(backendId)) return [];
-    const own = shares.filter(share => share.backendId === backendId);
-    const tables = own.flatMap(share => (share.lastReplicaCount > 0 ? share.table : []));
-    tables.sort((a, b) => qualifiedTableName(a).localeCompare(qualifiedTableName(b)));
-    // No statement lists the tablets of the recycle bin or of a failed CREATE TABLE by BE, but TabletNum counts them.
-    const inTables = own.reduce((sum, share) => sum + share.replicaCount, 0);
-    const tablet_count = (after.find(row => row.id === backendId)?.tablet_num ?? 0) - inTables;
-    const isRest = tablet_count > 0 && own.every(share => share.lastReplicaCount === share.replicaCount);
-    return [
-      ...(tables.length > 0 ? [{ kind: 'last-replicas', tables } as const] : []),
-      ...(isRest ? [{ kind: 'recycle-bin', tablet_count } as const] : []),
-    ];
+
+    const sharesOfBackend = shares.filter(share => share.backendId === backendId);
+    return holdsOfDeadBackend(sharesOfBackend, rowsAfterSweep.find(row => row.id === backendId)?.tablet_num ?? 0);
   };
+}
+
+/** @param tabletNum the BE's TabletNum in SHOW BACKENDS */
+function holdsOfDeadBackend(shares: readonly Share[], tabletNum: number): DrainHold[] {
+  const holds: DrainHold[] = [];
+
+  const tables = shares.flatMap(share => (share.lastReplicaCount > 0 ? share.table : []));
+  tables.sort((a, b) => qualifiedTableName(a).localeCompare(qualifiedTableName(b)));
+  if (tables.length > 0) holds.push({ kind: 'last-replicas', tables });
+
+  // No statement lists the tablets of the recycle bin or of a failed CREATE TABLE by BE, but TabletNum counts them.
+  const tablet_count = tabletNum - shares.reduce((sum, share) => sum + share.replicaCount, 0);
+  const hasNothingToHandOver = shares.every(share => share.lastReplicaCount === share.replicaCount);
+  if (tablet_count > 0 && hasNothingToHandOver) holds.push({ kind: 'recycle-bin', tablet_count });
+
+  return holds;
 }
 
 /** Tells without a row for each healthy replica. It may miss the hidden partition, whose replica count nothing shows. */
 async function keepsReplicaOfEach(reader: TableTablets, odd: readonly TabletReplica[]): Promise<boolean> {
-  const most = [...groupBy(odd, ({ tabletId }) => tabletId).values()].reduce(
-    (count, { length }) => Math.max(count, length),
-    0,
-  );
-  return (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > most);
+  const oddByTablet = [...groupBy(odd, ({ tabletId }) => tabletId).values()];
+  const mostOdd = oddByTablet.reduce((count, { length }) => Math.max(count, length), 0);
+  return (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > mostOdd);
 }
 
 /** @param isKept whether a BE that stays has a complete replica of this tablet */
@@ -80,10 +91,10 @@ function sharesOf(
   isKept: (tabletId: string) => boolean,
 ): Share[] {
   const onDead = replicas.filter(({ backendId }) => dead.has(backendId));
-  return [...groupBy(onDead, ({ backendId }) => backendId)].map(([backendId, own]) => ({
+  return [...groupBy(onDead, ({ backendId }) => backendId)].map(([backendId, onBackend]) => ({
     backendId,
     table: { database, table },
-    replicaCount: own.length,
-    lastReplicaCount: own.filter(({ tabletId }) => !isKept(tabletId)).length,
+    replicaCount: onBackend.length,
+    lastReplicaCount: onBackend.filter(({ tabletId }) => !isKept(tabletId)).length,
   }));
 }

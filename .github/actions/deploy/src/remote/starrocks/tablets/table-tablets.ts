@@ -50,14 +50,16 @@ export const plainSweepContext = (backends: readonly Pick<BackendRow, 'id'>[]): 
 });
 
 /** Returns the statement that lists the replicas of a table. @param partitions null for all */
-export const showReplicaStatusStatement = (table: DataTable, partitions: readonly string[] | null): string =>
-  `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${partitions === null ? '' : ` PARTITION (${partitions.map(name => sqlName(name)).join(', ')})`}`;
+export function showReplicaStatusStatement(table: DataTable, partitions: readonly string[] | null): string {
+  const clause = partitions === null ? '' : ` PARTITION (${partitions.map(name => sqlName(name)).join(', ')})`;
+  return `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${clause}`;
+}
 
 /** Lists the replicas that are bad, lag or are missing, and those on dead and on decommissioned BEs. */
 export const showOddReplicasStatement = (table: DataTable, partitions: readonly string[] | null): string =>
   `${showReplicaStatusStatement(table, partitions)} WHERE STATUS != "OK"`;
 
-const isGone = (error: unknown): boolean => error instanceof SqlFailure && error.kind === 'does-not-exist';
+const isNotFoundError = (error: unknown): boolean => error instanceof SqlFailure && error.kind === 'does-not-exist';
 
 /** Reads the replicas of one table or materialized view, with statements that share no state with other callers. */
 export class TableTablets {
@@ -85,26 +87,28 @@ export class TableTablets {
   async oddReplicas(): Promise<TabletReplica[] | null> {
     const table = this.#table;
     if (table.isMaterializedView || this.#context.errorStatePaths.has(table.procPath)) return null;
-    const parts = table.replicaCount <= REPLICAS_PER_STATEMENT ? [{ names: null }] : await this.#parts();
-    const found: TabletReplica[] = [];
+
+    const batches = table.replicaCount <= REPLICAS_PER_STATEMENT ? [{ names: null }] : await this.#partitionBatches();
+    const replicas: TabletReplica[] = [];
     try {
-      for (const { names } of parts)
-        for (const replica of await this.#replicaStatus(showOddReplicasStatement(table, names))) found.push(replica);
+      for (const { names } of batches)
+        for (const replica of await this.#replicaStatus(showOddReplicasStatement(table, names))) replicas.push(replica);
     } catch (error) {
-      if (isGone(error)) return null;
+      if (isNotFoundError(error)) return null;
       throw error;
     }
-    return found;
+    return replicas;
   }
 
   /** Returns every tablet; [] if the table was dropped. */
   async all(): Promise<TabletWithReplicas[]> {
     // ADMIN SHOW REPLICA STATUS refuses materialized views.
     if (this.#table.isMaterializedView) return this.#allById(this.#context.mayHaveBadReplica);
+
     try {
       return await this.#allByName();
     } catch (error) {
-      if (!isGone(error)) throw error;
+      if (!isNotFoundError(error)) throw error;
       // The table may only have been renamed, or have lost one partition.
       this.#partitions = null;
       return this.#allById(() => true);
@@ -115,61 +119,65 @@ export class TableTablets {
   async everyReplica(): Promise<TabletReplica[]> {
     const table = this.#table;
     if (!table.isMaterializedView && table.replicaCount <= REPLICAS_PER_STATEMENT) {
-      const found = await this.#replicaStatus(showReplicaStatusStatement(table, null)).catch(emptyRowsOnNotFoundError);
-      if (found.length > 0) return found;
+      const listed = await this.#replicaStatus(showReplicaStatusStatement(table, null)).catch(emptyRowsOnNotFoundError);
+      if (listed.length > 0) return listed;
     }
     return (await this.all()).flatMap(({ replicas }) => replicas);
   }
 
   async #allByName(): Promise<TabletWithReplicas[]> {
-    const found: TabletWithReplicas[] = [];
-    for (const { names, wantedReplicas } of await this.#parts()) {
+    const tablets: TabletWithReplicas[] = [];
+    for (const { names, wantedReplicas } of await this.#partitionBatches()) {
       const rows = await this.#replicaStatus(showReplicaStatusStatement(this.#table, names));
       for (const [id, listed] of groupBy(rows, replica => replica.tabletId))
-        found.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, this.#errorStatePath(id)) });
+        tablets.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, this.#errorStatePath(id)) });
     }
-    return found;
+    return tablets;
   }
 
   /** @param mayBeBad chooses the tablets that get a statement of their own, because an index does not show IsBad */
   async #allById(mayBeBad: (tabletId: string) => boolean): Promise<TabletWithReplicas[]> {
-    const found: TabletWithReplicas[] = [];
+    const tablets: TabletWithReplicas[] = [];
     for (const { id: partitionId, wantedReplicas, visibleVersion } of await this.partitions()) {
       const partition = `${this.#table.procPath}/partitions/${partitionId}`;
       for (const { IndexId: indexId = '', State: state } of await this.#showProc(partition)) {
         // A schema change is still building such an index.
         if (state === 'SHADOW') continue;
+
         const index = `${partition}/${sanitizeNumericId(indexId)}`;
         const rows = (await this.#showProc(index)).map(row => {
           const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…'", row);
           return this.#replicaOf(columns, visibleVersion, columns.number('LstFailedVersion'));
         });
+
         for (const [id, listed] of groupBy(rows, replica => replica.tabletId)) {
           const path = mayBeBad(id) ? `${index}/${sanitizeNumericId(id)}` : this.#errorStatePath(id);
-          found.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, path) });
+          tablets.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, path) });
         }
       }
     }
-    return found;
+    return tablets;
   }
 
   /**
-   * Divides the partitions into parts of a limited size, each with one number of replicas. Naming them leaves out the
+   * Divides the partitions into batches of a limited size, each with one number of replicas. Naming them leaves out the
    * hidden, empty partition of a table that is partitioned by an expression, whose number nothing shows.
    */
-  async #parts(): Promise<{ readonly names: string[]; readonly wantedReplicas: number }[]> {
-    const parts: { names: string[]; wantedReplicas: number; size: number }[] = [];
-    for (const [wantedReplicas, alike] of groupBy(await this.partitions(), one => one.wantedReplicas)) {
-      for (const [name, physical] of groupBy(alike, one => one.name)) {
+  async #partitionBatches(): Promise<{ readonly names: string[]; readonly wantedReplicas: number }[]> {
+    const batches: { names: string[]; wantedReplicas: number; size: number }[] = [];
+    for (const [wantedReplicas, alike] of groupBy(await this.partitions(), partition => partition.wantedReplicas)) {
+      for (const [name, physical] of groupBy(alike, partition => partition.name)) {
         const size = physical.reduce((sum, { buckets }) => sum + buckets * wantedReplicas, 0);
-        const last = parts.at(-1);
+        const last = batches.at(-1);
         if (last?.wantedReplicas === wantedReplicas && last.size + size <= REPLICAS_PER_STATEMENT) {
           last.names.push(name);
           last.size += size;
-        } else parts.push({ names: [name], wantedReplicas, size });
+        } else {
+          batches.push({ names: [name], wantedReplicas, size });
+        }
       }
     }
-    return parts;
+    return batches;
   }
 
   /** The column Status does not tell a bad replica from one on a dead or decommissioned BE: all three are DEAD. */
@@ -183,10 +191,12 @@ export class TableTablets {
   }
 
   #replicaOf(columns: SqlRowReader, visibleVersion: number, failedVersion: number): TabletReplica {
-    const [tabletId, backendId] = [columns.text('TabletId'), columns.text('BackendId')];
+    const tabletId = columns.text('TabletId');
+    const backendId = columns.text('BackendId');
     if (!this.#context.registeredBackendIds.has(backendId))
       return { tabletId, backendId, flaw: 'missing', versionsBehind: 0 };
     if (columns.text('State') === 'CLONE') return { tabletId, backendId, flaw: 'cloning', versionsBehind: 0 };
+
     // A replica that has missed a write does not count for later ones (OlapTableTxnStateListener.preCommit).
     const versionsBehind = Math.max(visibleVersion - columns.number('Version'), failedVersion > 0 ? 1 : 0);
     return { tabletId, backendId, flaw: versionsBehind > 0 ? 'lagging' : null, versionsBehind };
@@ -202,6 +212,7 @@ export class TableTablets {
     path: string | undefined,
   ): Promise<readonly TabletReplica[]> {
     if (path === undefined) return replicas;
+
     const flaws = new Map<string, ReplicaFlaw>();
     for (const row of await this.#showProc(path)) {
       const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…/TabletId'", row);
@@ -230,7 +241,9 @@ export async function findTablet(sql: SqlConnection, tabletId: string): Promise<
   const [row = {}] = await sql.query(`SHOW TABLET ${id}`);
   const place = new SqlRowReader('SHOW TABLET', row);
   if (place.number('IndexId') === -1 || place.textOrNull('PartitionName') === null) return null;
-  const [databaseId, tableId] = [place.number('DbId'), place.number('TableId')];
+
+  const databaseId = place.number('DbId');
+  const tableId = place.number('TableId');
   return {
     database: { id: String(databaseId), name: place.text('DbName') },
     tableId: String(tableId),
@@ -251,6 +264,7 @@ export async function readSweepContext(
     const table = `${tablet.database.id}/${tablet.tableId}`;
     errorStatePaths.set(table, (errorStatePaths.get(table) ?? new Map()).set(id, tablet.path));
   }
+
   return {
     registeredBackendIds: new Set(backends.map(row => row.id)),
     errorStatePaths,
