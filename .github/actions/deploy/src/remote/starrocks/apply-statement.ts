@@ -45,21 +45,24 @@ const HANDOVER_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 export async function applyStatement(
   ownAccess: FeConnectionSettings,
   statement: PersistentStatement,
-  patience = LEADER_ELECTION_RETRY_POLICY,
+  retryPolicy = LEADER_ELECTION_RETRY_POLICY,
 ): Promise<'done' | 'already'> {
   // Only root may change root's password.
   const access = statement.kind === 'setRootPassword' ? { ...ownAccess, user: ROOT_USER } : ownAccess;
-  let sent = false;
-  let accepted = false;
-  return withRetries(patience, async isLate => {
+  let wasSent = false;
+  let wasAccepted = false;
+
+  return withRetries(retryPolicy, async isLate => {
     const wasDone = await withFeLogin(access, async session => {
-      if (await isDone(session, access, statement, accepted)) return true;
-      sent = true;
+      if (await isDone(session, access, statement, wasAccepted)) return true;
+
+      wasSent = true;
       await sendStatement(session.sql, access, statement);
-      accepted = true;
+      wasAccepted = true;
       return false;
     });
-    if (wasDone) return sent ? 'done' : 'already';
+    if (wasDone) return wasSent ? 'done' : 'already';
+
     // Check the result in a new login, because only a login shows whether a password or a user was really set.
     if (await withFeLogin(access, session => isDone(session, access, statement, true))) return 'done';
     if (isLate()) throw statement.kind === 'moveBackend' ? backendNotMovedError(statement) : noEffectError(statement);
@@ -74,10 +77,10 @@ export async function applyStatement(
 export async function handLeadershipOver(
   access: FeConnectionSettings,
   statement: Extract<SqlStatement, { kind: 'transferLeader' }>,
-  patience = HANDOVER_RETRY,
+  retryPolicy = HANDOVER_RETRY,
 ): Promise<void> {
   try {
-    await applyStatement(access, statement, patience);
+    await applyStatement(access, statement, retryPolicy);
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
   }
@@ -88,8 +91,11 @@ async function sendStatement(
   access: FeConnectionSettings,
   statement: PersistentStatement,
 ): Promise<void> {
-  if (changesClusterMetadata(statement))
-    return void (await metadataStatementHandlerFor(statement).send(sql, access, statement));
+  if (changesClusterMetadata(statement)) {
+    await metadataStatementHandlerFor(statement).send(sql, access, statement);
+    return;
+  }
+
   switch (statement.kind) {
     case 'setSwitches':
       // Ignore the error that StarRocks reports while one FE is down: it still changes the settings on the other FEs
@@ -144,6 +150,7 @@ async function isDone(
 ): Promise<boolean> {
   if (changesClusterMetadata(statement))
     return metadataStatementHandlerFor(statement).isDone(session, access, statement);
+
   const { sql } = session;
   switch (statement.kind) {
     case 'setSwitches':
@@ -163,7 +170,7 @@ async function isDone(
       return accepted;
     case 'addFollower':
     case 'addObserver':
-      return isAdded(sql, statement);
+      return isFrontendAdded(sql, statement);
     case 'moveBackend':
       return (await backendAt(sql, { host: statement.new_address, port: statement.port })) !== undefined;
     case 'addBackend':
@@ -192,7 +199,7 @@ async function isDone(
       return !row.system_decommissioned;
     }
     case 'transferLeader': {
-      const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(one => one.host === statement.host);
+      const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(({ host }) => host === statement.host);
       if (row === undefined) throw sqlConflictError(`the FE ${statement.host} is no longer registered`);
       return row.role === 'LEADER';
     }
@@ -207,9 +214,10 @@ async function computeNodeAt(sql: SqlConnection, node: NodeStatement) {
   return parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')).find(row => isBackendAt(row, node));
 }
 
-async function isAdded(sql: SqlConnection, { kind, host, port }: NodeStatement): Promise<boolean> {
+async function isFrontendAdded(sql: SqlConnection, { kind, host, port }: NodeStatement): Promise<boolean> {
   const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(candidate => candidate.host === host);
   if (row === undefined) return false;
+
   // StarRocks allows one FE per host and ignores the port when it says "already exists".
   if (row.edit_log_port !== port)
     throw sqlConflictError(`the FE ${host} is registered with edit_log_port ${row.edit_log_port}`);
@@ -233,10 +241,11 @@ type MoveBackendStatement = Extract<SqlStatement, { readonly kind: 'moveBackend'
  * @throws DeployError E_SQL_VALUE for an invalid address
  */
 export function addressSequenceForBeMove({ host, new_address }: MoveBackendStatement): readonly string[] {
-  for (const one of [host.replace(IPV4_MAPPED_PREFIX, ''), new_address]) checkSqlAddress(one);
-  return addressKind(host) === 'ipv4' && addressKind(new_address) === 'ipv4'
-    ? [host, `${IPV4_MAPPED_PREFIX}${new_address}`, new_address]
-    : [host, new_address];
+  checkSqlAddress(host.replace(IPV4_MAPPED_PREFIX, ''));
+  checkSqlAddress(new_address);
+
+  const areBothIpv4 = addressKind(host) === 'ipv4' && addressKind(new_address) === 'ipv4';
+  return areBothIpv4 ? [host, `${IPV4_MAPPED_PREFIX}${new_address}`, new_address] : [host, new_address];
 }
 
 /**
@@ -246,8 +255,8 @@ export function addressSequenceForBeMove({ host, new_address }: MoveBackendState
  */
 async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Promise<void> {
   const addresses = addressSequenceForBeMove(move);
-  for (const [at, to] of addresses.slice(1).entries()) {
-    const from = addresses[at] ?? '';
+  for (const [index, to] of addresses.slice(1).entries()) {
+    const from = addresses[index] ?? '';
     try {
       await sql.query(renameHostSql('BACKEND', from, to));
     } catch (error) {

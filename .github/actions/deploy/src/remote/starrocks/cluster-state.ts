@@ -65,31 +65,33 @@ export interface FeQueryOptions extends NodeQueryOptions {
  * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING or E_SQL_PRIVILEGE if the user is the reason
  */
 export async function observeCluster(
-  ask: readonly MachineRoute[],
-  { query_port, ...options }: FeQueryOptions,
+  routes: readonly MachineRoute[],
+  options: FeQueryOptions,
 ): Promise<KnownOrUnknown<ClusterStatusRows>> {
   const reasons: string[] = [];
   let leaderless: ClusterStatusRows | null = null;
-  let refused: unknown = null;
-  for (const fe of ask) {
+  let refusal: unknown = null;
+
+  for (const fe of routes) {
     try {
-      const found = await withFeSession(fe, { query_port, ...options }, session =>
-        readClusterRows(fe, session, { query_port, ...options }),
-      );
-      const rows = await confirmLeader(found, ask, { query_port, ...options });
+      const unconfirmed = await withFeSession(fe, options, session => readClusterRows(fe, session, options));
+      const rows = await confirmLeader(unconfirmed, routes, options);
       if (rows.leader !== null) return knownValue(rows);
+
       leaderless ??= rows;
       reasons.push(`${fe.address}: none of its rows says LEADER`);
     } catch (error) {
-      if (isPasswordError(error) || (error instanceof SqlFailure && error.kind === 'no-privilege')) refused ??= error;
+      const lacksPrivilege = error instanceof SqlFailure && error.kind === 'no-privilege';
+      if (isPasswordError(error) || lacksPrivilege) refusal ??= error;
       reasons.push(`${fe.address}: ${errorMessageWithoutPeriod(error)}`);
     }
   }
+
   // As a last resort, accept an answer that names no leader. StarRocks 3.3.0 to 3.3.3 never show the role LEADER,
   // although their answer comes from the leader too.
   if (leaderless !== null) return knownValue(leaderless);
-  if (refused !== null) throw refused;
-  if (ask.length === 0) return NO_FE_TO_ASK;
+  if (refusal !== null) throw refusal;
+  if (routes.length === 0) return NO_FE_TO_ASK;
   return unknownWithReason(`no FE returned the leader's rows (${reasons.join('; ')})`);
 }
 
@@ -98,29 +100,29 @@ export async function observeCluster(
  * as the leader and every node as alive, until a write fails after 10 s or more (bdbje_replica_ack_timeout_second).
  * Restarting an FE on that wrong picture could cost the new leader its majority.
  * @returns the rows, in which an FE is marked as not alive if it answers but names another leader or none
- * @throws SqlFailure if the remaining followers are no majority
+ * @throws SqlFailure if the remaining followers have no quorum
  */
 async function confirmLeader(
   rows: ClusterStatusRows,
-  ask: readonly MachineRoute[],
-  { query_port, ...options }: FeQueryOptions,
+  routes: readonly MachineRoute[],
+  options: FeQueryOptions,
 ): Promise<ClusterStatusRows> {
   const voters = rows.frontends.filter(isVoter);
-  const others = ask.filter(
+  const otherVoters = routes.filter(
     ({ address }) => address !== rows.answering_fe && voters.some(({ host }) => host === address),
   );
-  const strays = (
-    await Promise.all(
-      others.map(async fe => ((await disputesLeader(fe, rows.leader, query_port, options)) ? [fe.address] : [])),
-    )
-  ).flat();
-  if (strays.length > 0 && !quorumOfRows(voters, ({ host }) => !strays.includes(host)).holdsWith('possible')) {
-    throw new SqlFailure('no-leader', `${strays.join(' and ')} did not confirm the leader that it shows`);
+  const disputes = await Promise.all(otherVoters.map(fe => disputesLeader(fe, rows.leader, options)));
+  const dissenters = otherVoters.filter((_, index) => disputes[index]).map(({ address }) => address);
+
+  const agrees = ({ host }: { readonly host: string }): boolean => !dissenters.includes(host);
+  if (dissenters.length > 0 && !quorumOfRows(voters, agrees).holdsWith('possible')) {
+    throw new SqlFailure('no-leader', `${dissenters.join(' and ')} did not confirm the leader that it shows`);
   }
+
   const err_msg = 'it answers, but did not confirm this leader';
   return {
     ...rows,
-    frontends: rows.frontends.map(row => (strays.includes(row.host) ? { ...row, alive: false, err_msg } : row)),
+    frontends: rows.frontends.map(row => (agrees(row) ? row : { ...row, alive: false, err_msg })),
   };
 }
 
@@ -128,22 +130,18 @@ async function confirmLeader(
  * Returns true if the FE accepts a login, but does not show this leader in time. An FE that accepts no login does not
  * count, because it may be starting.
  */
-async function disputesLeader(
-  fe: MachineRoute,
-  leader: string | null,
-  port: number,
-  options: NodeQueryOptions,
-): Promise<boolean> {
-  let answers = false;
-  const look = async ({ sql }: FeLoginResult) => {
-    answers = true;
+async function disputesLeader(fe: MachineRoute, leader: string | null, options: FeQueryOptions): Promise<boolean> {
+  let hasLoggedIn = false;
+  const onAuthenticated = () => {
+    hasLoggedIn = true;
+  };
+  const showsOtherLeader = async ({ sql }: FeLoginResult) => {
+    hasLoggedIn = true;
     const frontends = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
     return frontends.length === 0 || leaderOf(frontends) !== leader;
   };
-  const onAuthenticated = () => {
-    answers = true;
-  };
-  return withFeSession(fe, { ...options, query_port: port, onAuthenticated }, look).catch(() => answers);
+
+  return withFeSession(fe, { ...options, onAuthenticated }, showsOtherLeader).catch(() => hasLoggedIn);
 }
 
 const leaderOf = (frontends: ClusterStatusRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
@@ -159,27 +157,28 @@ const HEALTH_PATHS = {
 /**
  * Checks whether a node responds: with `SELECT 1` for an FE or a proxy in front of FEs, and with a GET of
  * `HEALTH_PATHS` for all others. Returns false if the port is closed, and unknown after a timeout or if the machine
- * cannot be reached. An error of StarRocks is part of the result. An FE that has lost its leader still responds, so this says nothing about the majority.
+ * cannot be reached. An error of StarRocks is part of the result. An FE that has lost its leader still responds, so
+ * this says nothing about the majority.
  */
 export async function probeNode(
   kind: 'fe' | AuxiliaryServiceKind | keyof typeof HEALTH_PATHS,
-  ask: MachineRoute,
+  route: MachineRoute,
   port: number,
   options: NodeQueryOptions,
 ): Promise<NodeAnswer> {
   try {
     if (kind in HEALTH_PATHS) {
-      const place = { host: ask.address, port };
-      const look = (connect: Connect) => answersHttp(connect, kind as keyof typeof HEALTH_PATHS, place);
-      return knownValue(await withStreamsToNodePort(ask, port, options, look));
+      const place = { host: route.address, port };
+      const probe = (connect: Connect) => answersHttp(connect, kind as keyof typeof HEALTH_PATHS, place);
+      return knownValue(await withStreamsToNodePort(route, port, options, probe));
     }
 
     // A proxy chooses an FE for each new connection, so its sessions are not kept.
     const sessions = kind === 'fe' ? options.sessions : undefined;
-    return knownValue(await answersSql(ask, { ...options, query_port: port, sessions }));
+    return knownValue(await answersSql(route, { ...options, query_port: port, sessions }));
   } catch (error) {
     if (error instanceof SshRouteError)
-      return unknownWithReason(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
+      return unknownWithReason(`cannot reach ${hostPort(route.address, port)}: ${error.message}`);
     if (error instanceof SqlFailure && error.kind === 'timeout') return timedOutAnswer(options.timeoutMs);
     return isErrorOfStarRocks(error) ? answerWithError(error) : knownValue(false);
   }
@@ -206,15 +205,16 @@ export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQue
       // ssh2 throws errors of its own, such as for a closed port.
       throw error instanceof DeployError ? error : unreachable(errorMessageWithoutPeriod(error));
     });
+
   return { connect, user, password, timeoutMs, session, volume };
 }
 
 /** Runs `work` in a session of one FE. @throws also if the FE does not answer everything within the limit */
 export const withFeConnection = <T>(
-  ask: MachineRoute,
+  route: MachineRoute,
   options: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
-): Promise<T> => withFeSession(ask, options, ({ sql }) => work(sql));
+): Promise<T> => withFeSession(route, options, ({ sql }) => work(sql));
 
 async function withFeSession<T>(
   fe: MachineRoute,
@@ -224,28 +224,28 @@ async function withFeSession<T>(
   if (sessions === undefined)
     return withStreamsToNodePort(fe, query_port, options, connect => logInToFe({ connect, ...options }).then(work));
 
-  const over = new AbortController();
+  const finished = new AbortController();
   return withStreamsToNodePort(fe, query_port, options, async (connect, keepStreams) => {
-    const session = await sessions.lend(fe.address, { connect, ...options }, over.signal);
+    const session = await sessions.lend(fe.address, { connect, ...options }, finished.signal);
     keepStreams();
     return work(session);
-  }).finally(() => over.abort());
+  }).finally(() => finished.abort());
 }
 
 /** Like `withFeConnection`, but returns null instead of an error. */
 export const queryFeOrNull = <T>(
-  ask: MachineRoute,
+  route: MachineRoute,
   options: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
-): Promise<T | null> => withFeConnection(ask, options, work).catch(() => null);
+): Promise<T | null> => withFeConnection(route, options, work).catch(() => null);
 
 /** Like `withFeConnection`. If that fails, returns an `unknown` value with the reason. */
 export const queryFeOrFailureReason = <T>(
-  ask: MachineRoute,
+  route: MachineRoute,
   options: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
 ): Promise<KnownOrUnknown<T>> =>
-  withFeConnection(ask, options, work).then(knownValue, error => unknownWithReason(errorMessageWithoutPeriod(error)));
+  withFeConnection(route, options, work).then(knownValue, error => unknownWithReason(errorMessageWithoutPeriod(error)));
 
 /** The SSH connection itself failed, so the state of the node is unknown. */
 class SshRouteError extends Error {}
@@ -253,35 +253,38 @@ class SshRouteError extends Error {}
 type Connect = () => Promise<Duplex>;
 
 /**
- * Runs `look` with a function that opens TCP streams to a node's port through SSH. Enforces the time limit, and closes
+ * Runs `work` with a function that opens TCP streams to a node's port through SSH. Enforces the time limit, and closes
  * all these streams afterwards, even one that finishes opening later. `keepStreams` exempts those opened so far.
  */
 export async function withStreamsToNodePort<T>(
   { address, forward }: MachineRoute,
   port: number,
   { timeoutMs }: Pick<NodeQueryOptions, 'timeoutMs'>,
-  look: (connect: Connect, keepStreams: () => void) => Promise<T>,
+  work: (connect: Connect, keepStreams: () => void) => Promise<T>,
 ): Promise<T> {
   const streams: Duplex[] = [];
-  let over = false;
+  let isFinished = false;
+
   const connect = async () => {
     const stream = await forward(address, port).catch(error => {
       throw isPortClosed(error)
         ? new SqlFailure('closed', `${hostPort(address, port)} is closed`)
         : new SshRouteError(errorMessageWithoutPeriod(error));
     });
+
     // Without this handler, a stream that breaks while it is not read would end the process.
     stream.on('error', () => undefined);
-    if (over) stream.destroy();
+    if (isFinished) stream.destroy();
     streams.push(stream);
     return stream;
   };
   const keepStreams = (): void => void streams.splice(0);
+
   const timeoutError = () => new SqlFailure('timeout', `no answer within ${timeoutMs / 1000} s`);
   try {
-    return await withDeadline(look(connect, keepStreams), { limitMs: timeoutMs, timeoutError });
+    return await withDeadline(work(connect, keepStreams), { limitMs: timeoutMs, timeoutError });
   } finally {
-    over = true;
+    isFinished = true;
     for (const stream of streams) stream.destroy();
   }
 }
@@ -291,33 +294,38 @@ async function readClusterRows(
   session: FeLoginResult,
   options: FeQueryOptions,
 ): Promise<ClusterStatusRows> {
-  const { address: asked, clock_skew_ms } = fe;
+  const { address, clock_skew_ms } = fe;
   const { sql, deploy_user_missing } = session;
   const isDeployUser = options.user !== ROOT_USER && !deploy_user_missing;
   if (isDeployUser) await checkDeployRights(sql, options.user);
+
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
   if (fes.length === 0) throw new SqlFailure('no-leader', 'SHOW FRONTENDS returned no rows');
   const bes = await sql.query('SHOW BACKENDS');
   const cns = await sql.query('SHOW COMPUTE NODES');
+
   const now = Date.now() + clock_skew_ms;
   const { frontends, ...others } = parseMembersInUtc(fes, bes, cns, now);
   const backends = [...addLastTabletReportTime(others.backends, now), ...others.compute_nodes];
   const leader = leaderOf(frontends);
-  const isAnyShown = backends.some(row => Number(row.raw_columns['TabletNum']) > 0);
-  const has_tablets = isAnyShown ? knownValue(true) : await countsAnyTablet(sql, asked === leader, options);
+
+  const showsTablets = backends.some(row => Number(row.raw_columns['TabletNum']) > 0);
+  const has_tablets = showsTablets ? knownValue(true) : await countsAnyTablet(sql, address === leader, options);
+
+  const tryRoot = (connect: Connect) => isRootWithoutPassword({ connect, ...options });
+  const root_lacks_password =
+    isDeployUser && options.triesRoot
+      ? await withStreamsToNodePort(fe, options.query_port, options, tryRoot)
+      : session.root_lacks_password;
+
   return {
-    answering_fe: asked,
+    answering_fe: address,
     leader,
     frontends,
     backends,
     has_tablets,
-    root_lacks_password:
-      isDeployUser && options.triesRoot
-        ? await withStreamsToNodePort(fe, options.query_port, options, connect =>
-            isRootWithoutPassword({ connect, ...options }),
-          )
-        : session.root_lacks_password,
+    root_lacks_password,
     deploy_user_missing,
     ...(await readVolumeAndGlobalVariables(session, options)),
   };
@@ -329,20 +337,21 @@ async function countsAnyTablet(
   isLeader: boolean,
   { timeoutMs }: NodeQueryOptions,
 ): Promise<KnownOrUnknown<boolean>> {
-  const look = async () => {
+  const count = async () => {
     // The FE that is asked answers SHOW PROC itself, and a follower may lag.
     if (!isLeader) await sql.query(FORWARD_TO_LEADER);
     return mapKnown(parseTabletTotals(await sql.query(SHOW_STATISTIC)), ({ total }) => total > 0);
   };
+
   // Give the count a quarter of the time limit, and go on without it if it is late: it scans every tablet, and a
   // timeout must not lose the list of members that was already read.
   const timeoutError = () => new SqlFailure('timeout', 'the leader did not count its tablets in time');
-  return withDeadline(look(), { limitMs: timeoutMs / 4, timeoutError }).catch(error =>
+  return withDeadline(count(), { limitMs: timeoutMs / 4, timeoutError }).catch(error =>
     unknownWithReason(errorMessageWithoutPeriod(error)),
   );
 }
 
-async function answersSql(ask: MachineRoute, options: FeQueryOptions): Promise<boolean> {
+async function answersSql(route: MachineRoute, options: FeQueryOptions): Promise<boolean> {
   let hasLoggedIn = false;
   const onAuthenticated = () => {
     hasLoggedIn = true;
@@ -350,9 +359,9 @@ async function answersSql(ask: MachineRoute, options: FeQueryOptions): Promise<b
   const logIn = (connect: Connect) => authenticateAtFe({ connect, ...options });
 
   try {
-    return await withFeSession(ask, { ...options, onAuthenticated }, async ({ sql }) => {
+    return await withFeSession(route, { ...options, onAuthenticated }, async ({ sql }) => {
       // A kept session does not show whether the FE accepts new clients.
-      if (!hasLoggedIn) await withStreamsToNodePort(ask, options.query_port, options, logIn);
+      if (!hasLoggedIn) await withStreamsToNodePort(route, options.query_port, options, logIn);
       return (await sql.query(FE_PROBE_SQL)).length === 1;
     });
   } catch (error) {

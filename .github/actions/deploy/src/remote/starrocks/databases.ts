@@ -38,11 +38,12 @@ export type ExistingTables = ReadonlyMap<string, ReadonlyMap<string, number>>;
  * @throws SqlFailure
  */
 export async function readExistingTables(sql: Queries, only?: string): Promise<ExistingTables> {
-  const found = new Map<string, ReadonlyMap<string, number>>();
+  const tablesByDatabase = new Map<string, ReadonlyMap<string, number>>();
   for (const { name, id } of await listDatabases(sql)) {
     if (only !== undefined && name !== only) continue;
+
     const rows = await sql.query(showTablesStatement(id));
-    found.set(name, new Map(rows.map(({ TableName: table = '', TableId: at }) => [table, Number(at)])));
+    tablesByDatabase.set(name, new Map(rows.map(row => [row['TableName'] ?? '', Number(row['TableId'])])));
   }
-  return found;
+  return tablesByDatabase;
 }

@@ -26,6 +26,7 @@ export class LiveCluster {
     const { http_port, query_port } = desired.fe_ports;
     const options = { ...account, http_port, query_port, timeoutMs: desired.timeouts.query * 1000, volume };
     this.#access = new ClusterAccess(desired, routes, options);
+
     this.loads = new LiveLoads(this.#access);
     this.members = new LiveMembers(this.#access);
     this.probes = new LiveProbes(this.#access);

@@ -12,27 +12,27 @@ export const changedBeSettingsStatement = (limit: number): string =>
 
 /** Parses the result of `changedBeSettingsStatement`. @returns settings by BackendId; a BE without any is missing */
 export function parseChangedBeSettings(rows: readonly SqlRow[]): Record<string, SettingValues> {
-  const found: Record<string, Record<string, string>> = {};
+  const settingsById: Record<string, Record<string, string>> = {};
   for (const row of rows) {
     const { BE_ID: id = '', NAME: name = '', VALUE: value = '' } = row;
     if (!isDefaultValue(value, row['DEFAULT'] ?? '') && !SETTINGS_NODES_CHANGE_THEMSELVES.be.has(name))
-      found[id] = { ...found[id], [name]: value };
+      settingsById[id] = { ...settingsById[id], [name]: value };
   }
-  return found;
+  return settingsById;
 }
 
 /**
  * Whether a BE setting has its default. The texts may differ: the BE prints `1` for a default of `1.0`, prints lists
- * without blanks, and expands variables for its own folder.
+ * without spaces, and expands variables for its own folder.
  */
 function isDefaultValue(value: string, written: string): boolean {
   // Expand UDF_RUNTIME_DIR in the default as StarRocks' common.sh does.
   const byDefault = written.replace('${UDF_RUNTIME_DIR}', `${HOME}/lib/udf-runtime`);
-  return (
-    (value !== '' && byDefault !== '' && Number(value) === Number(byDefault)) ||
-    value === byDefault.replaceAll(', ', ',') ||
-    (byDefault.startsWith(HOME) && value.endsWith(byDefault.slice(HOME.length)))
-  );
+
+  const isSameNumber = value !== '' && byDefault !== '' && Number(value) === Number(byDefault);
+  const isSameText = value === byDefault.replaceAll(', ', ',');
+  const isSamePathInHome = byDefault.startsWith(HOME) && value.endsWith(byDefault.slice(HOME.length));
+  return isSameNumber || isSameText || isSamePathInHome;
 }
 
 const HOME = '${STARROCKS_HOME}';

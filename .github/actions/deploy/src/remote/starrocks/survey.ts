@@ -47,6 +47,14 @@ import { readReplicaMap } from './tablets/read-replica-map.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 import { plainSweepContext } from './tablets/table-tablets.ts';
 
+/** The FE that a survey begins with, and the limits that all its parts share. */
+interface SurveyScope {
+  readonly access: FeAddressAndCredentials;
+  readonly limits: SurveyLimits;
+  /** `performance.now()` at which the survey ends. */
+  readonly deadlineMs: number;
+}
+
 export const SURVEY_LIMITS: SurveyLimits = {
   totalMs: 60_000,
   statementMs: 10_000,
@@ -65,18 +73,22 @@ export async function surveyCluster(
   access: FeAddressAndCredentials,
   limits: SurveyLimits = SURVEY_LIMITS,
 ): Promise<ClusterSurvey> {
-  const end = performance.now() + limits.totalMs;
-  const reader = readerOf(access, limits, end);
+  const deadlineMs = performance.now() + limits.totalMs;
+  const scope: SurveyScope = { access, limits, deadlineMs };
+  const reader = readerOf(access, limits, deadlineMs);
+
   try {
     await reader.connect();
     const { has_leader, frontends, backends, compute_nodes } = await readMembers(reader);
     // Forward later statements to the leader. Otherwise this FE answers SHOW PROC itself, and a follower may lag.
     if (has_leader) await reader.set(FORWARD_TO_LEADER);
+
     const config = await reader.ask(SHOW_FE_SETTINGS);
-    const own = mapKnown(config, parseFeSettings);
-    const isShared = own.known && own.value['run_mode'] === 'shared_data';
+    const feSettings = mapKnown(config, parseFeSettings);
+    const isShared = feSettings.known && feSettings.value['run_mode'] === 'shared_data';
     const tablets = await readTabletHealth(reader, backends, limits);
     const beSettings = await reader.ask(changedBeSettingsStatement(limits.maxSettingRows));
+
     const survey: ClusterSurvey = {
       answering_fe: hostPort(access.host, access.query_port),
       user: access.user,
@@ -86,15 +98,13 @@ export async function surveyCluster(
       backends,
       compute_nodes,
       tablets,
-      table_replication: isShared ? knownValue([]) : await sweepLeader(access, limits, end, surveyTableReplication),
-      ...(isShared && {
-        volume: await defaultVolume(reader, (await seesEverything(reader, access)) ? null : access.user),
-      }),
+      table_replication: isShared ? knownValue([]) : await sweepLeader(scope, surveyTableReplication),
+      ...(isShared && { volume: await readDefaultVolume(reader, access) }),
       be_settings: beSettingsIfComplete(beSettings, limits.maxSettingRows),
       disks: await readDisks(reader, backends, limits),
-      variables: await changedGlobals(reader),
+      variables: await readChangedGlobals(reader),
       fe_setting_aliases: config.known ? parseFeSettingAliases(config.value) : {},
-      ...(await askEachFrontend({ frontends, compute_nodes }, own, { access, limits, end })),
+      ...(await askEachFrontend({ frontends, compute_nodes }, feSettings, scope)),
       ...(has_leader && {
         stopped_loads: mapKnown(await reader.ask(LIST_ROUTINE_LOADS), rows => parseStoppedLoads(rows, Date.now())),
         stopped_views: mapKnown(await reader.ask(LIST_VIEW_REFRESHES), parseStoppedViews),
@@ -106,7 +116,7 @@ export async function surveyCluster(
       beSettings.known || ['does-not-exist', 'no-privilege'].includes(classifySqlError(beSettings.reason));
     return {
       ...survey,
-      ...(needsReplicas(survey) && { replicas: await readReplicas(backends, access, limits, end) }),
+      ...(needsReplicas(survey) && { replicas: await readReplicas(scope, backends) }),
       doubtful_ports: await tryDoubtfulPorts(survey, isAnswered ? 'answered' : 'failed'),
     };
   } finally {
@@ -114,13 +124,13 @@ export async function surveyCluster(
   }
 }
 
-const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, deadline: number): SurveyReader =>
+const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, deadlineMs: number): SurveyReader =>
   new SurveyReader({
     user: access.user,
     password: access.password,
     queryTimeoutMs: limits.statementMs,
     connect: () => dialTcp(access.host, access.query_port, limits.statementMs),
-    deadlineMs: deadline,
+    deadlineMs,
   });
 
 const mapKnown = <From, To>(answer: KnownOrUnknown<From>, change: (value: From) => To): KnownOrUnknown<To> =>
@@ -171,8 +181,10 @@ async function readTabletHealth(
   backends: readonly BackendRow[],
   { maxReplicas }: SurveyLimits,
 ): Promise<ClusterSurvey['tablets']> {
-  const held = backends.reduce((sum, { tablet_num }) => sum + tablet_num, 0);
-  if (held > maxReplicas) return unknownWithReason(`${held} replicas are too many to count without load`);
+  const replicaCount = backends.reduce((sum, { tablet_num }) => sum + tablet_num, 0);
+  if (replicaCount > maxReplicas)
+    return unknownWithReason(`${replicaCount} replicas are too many to count without load`);
+
   const answer = await reader.ask(SHOW_STATISTIC);
   return mapKnown(
     answer.known ? parseTabletTotals(answer.value) : answer,
@@ -187,38 +199,33 @@ async function readTabletHealth(
 /** Whether only the replicas' places can tell which tables suffer. */
 function needsReplicas({ has_leader, volume, tablets, backends, blacklists_by_fe = {} }: ClusterSurvey): boolean {
   if (!has_leader || volume !== undefined || !tablets.known) return false;
-  const listed = new Set(Object.values(blacklists_by_fe).flatMap(list => (list.known ? list.value : [])));
+
+  const blacklistedIds = new Set(Object.values(blacklists_by_fe).flatMap(list => (list.known ? list.value : [])));
+  const isUnusable = (row: BackendRow): boolean => !row.alive || blacklistedIds.has(row.id);
   const { unhealthy, unhealthy_internal = 0 } = tablets.value;
-  return (
-    unhealthy > unhealthy_internal || backends.some(row => row.tablet_num > 0 && (!row.alive || listed.has(row.id)))
-  );
+  return unhealthy > unhealthy_internal || backends.some(row => row.tablet_num > 0 && isUnusable(row));
 }
 
-const readReplicas = (
-  backends: readonly BackendRow[],
-  access: FeAddressAndCredentials,
-  limits: SurveyLimits,
-  end: number,
-): Promise<KnownOrUnknown<ReplicaMap>> =>
-  sweepLeader(access, limits, end, async leader =>
+const readReplicas = (scope: SurveyScope, backends: readonly BackendRow[]): Promise<KnownOrUnknown<ReplicaMap>> =>
+  sweepLeader(scope, async leader =>
     readReplicaMap(leader, await listDataTables(leader.sql), plainSweepContext(backends), 'all'),
   );
 
 /** The share of a survey's time limit that one visit to all tables may take. */
 const SHARE_FOR_TABLES = 1 / 3;
 
-/** @param end `performance.now()` at which the survey ends */
 async function sweepLeader<T>(
-  { user, password, host, query_port }: FeAddressAndCredentials,
-  { statementMs, totalMs }: SurveyLimits,
-  end: number,
+  { access, limits, deadlineMs }: SurveyScope,
   sweep: (leader: LeaderConnections) => Promise<T>,
 ): Promise<KnownOrUnknown<T>> {
+  const { user, password, host, query_port } = access;
+  const { statementMs, totalMs } = limits;
   const connect = () => dialTcp(host, query_port, statementMs);
   const settings = { timeoutMs: statementMs, session: ANSWERED_BY_LEADER };
   const logIn = async () =>
     withOwnVariables(await connectSql(connect, { user, password, queryTimeoutMs: statementMs }), settings);
-  const limitMs = Math.max(0, Math.min(SHARE_FOR_TABLES * totalMs, end - performance.now()));
+
+  const limitMs = Math.max(0, Math.min(SHARE_FOR_TABLES * totalMs, deadlineMs - performance.now()));
   const timeoutError = () => new SqlFailure('timeout', `${Math.round(limitMs / 1000)} s were too short for all tables`);
   try {
     return knownValue(
@@ -230,40 +237,40 @@ async function sweepLeader<T>(
   }
 }
 
-async function seesEverything(reader: SurveyReader, { user }: FeAddressAndCredentials): Promise<boolean> {
+async function seesAllVolumes(reader: SurveyReader, { user }: FeAddressAndCredentials): Promise<boolean> {
   if (user === ROOT_USER) return true;
   const answer = await reader.ask(HAS_ADMIN_ROLE_SQL);
   return answer.known && sessionHasRole(answer.value);
 }
 
-/**
- * Reads the default storage volume; null if the cluster has none.
- * @param blind the user's name if that user may lack the right to see all volumes; otherwise null
- */
-async function defaultVolume(
+/** Reads the default storage volume; null if the cluster has none. */
+async function readDefaultVolume(
   reader: SurveyReader,
-  blind: string | null,
+  access: FeAddressAndCredentials,
 ): Promise<KnownOrUnknown<StorageVolumeDescription | null>> {
+  const seesAll = await seesAllVolumes(reader, access);
   const names = await reader.ask('SHOW STORAGE VOLUMES');
   if (!names.known) return names;
+
   for (const name of names.value.flatMap(row => Object.values(row).slice(0, 1))) {
     const volume = await reader.ask(describeVolumeStatement(name));
     if (!volume.known) return volume;
     if (volume.value[0]?.['IsDefault'] === 'true') return knownValue(parseStorageVolume(volume.value[0]));
   }
-  if (blind !== null)
-    return unknownWithReason(
-      `${blind} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${blind}'\``,
-    );
-  return knownValue(null);
+
+  if (seesAll) return knownValue(null);
+  const { user } = access;
+  return unknownWithReason(`${user} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${user}'\``);
 }
 
-async function changedGlobals(reader: SurveyReader): Promise<KnownOrUnknown<SettingValues>> {
-  const [global, session] = [await reader.ask(SHOW_GLOBAL_VARIABLES), await reader.ask(SHOW_VERBOSE_VARIABLES)];
+async function readChangedGlobals(reader: SurveyReader): Promise<KnownOrUnknown<SettingValues>> {
+  const global = await reader.ask(SHOW_GLOBAL_VARIABLES);
+  const session = await reader.ask(SHOW_VERBOSE_VARIABLES);
   if (!session.known) return session;
+
   return mapKnown(global, rows => {
     const changed = [...parseGlobalVariables(rows, session.value)].filter(
-      ([name, one]) => !one.isDefault && !NON_GLOBAL_VARIABLES.has(name),
+      ([name, { isDefault }]) => !isDefault && !NON_GLOBAL_VARIABLES.has(name),
     );
     return Object.fromEntries(changed.map(([name, { value }]) => [name, value]));
   });
@@ -280,49 +287,50 @@ async function readDisks(
   backends: readonly BackendRow[],
   limits: SurveyLimits,
 ): Promise<ClusterSurvey['disks']> {
-  const used = ({ raw_columns }: BackendRow): number => Number.parseFloat(raw_columns['MaxDiskUsedPct'] ?? '') || 0;
-  const fullest = backends.toSorted((a, b) => used(b) - used(a));
-  const found: Record<string, KnownOrUnknown<readonly StorageDisk[]>> = {};
-  for (const [at, { id }] of fullest.entries())
-    found[id] =
-      at < limits.maxBackends
+  const usedPercent = ({ raw_columns }: BackendRow): number =>
+    Number.parseFloat(raw_columns['MaxDiskUsedPct'] ?? '') || 0;
+  const fullest = backends.toSorted((a, b) => usedPercent(b) - usedPercent(a));
+
+  const disksById: Record<string, KnownOrUnknown<readonly StorageDisk[]>> = {};
+  for (const [index, { id }] of fullest.entries()) {
+    disksById[id] =
+      index < limits.maxBackends
         ? mapKnown(await reader.ask(showBackendDisksStatement(id)), parseStorageDisks)
         : unknownWithReason(`only the ${limits.maxBackends} fullest BEs were asked`);
-  return found;
+  }
+  return disksById;
 }
 
 /** Asks each FE for its settings and blacklists, which it keeps in its own memory and shows to its own clients only. */
 async function askEachFrontend(
   { frontends, compute_nodes }: Pick<Members, 'frontends' | 'compute_nodes'>,
-  own: KnownOrUnknown<SettingValues>,
-  {
-    access,
-    limits,
-    end,
-  }: { readonly access: FeAddressAndCredentials; readonly limits: SurveyLimits; readonly end: number },
+  settingsOfFirstFe: KnownOrUnknown<SettingValues>,
+  { access, limits, deadlineMs }: SurveyScope,
 ): Promise<Pick<ClusterSurvey, 'fe_settings' | 'blacklists_by_fe'>> {
-  const ask = async ({ host, alive, query_port, version }: FrontendRow, at: number) => {
+  const readFrontend = async ({ host, alive, query_port, version }: FrontendRow, index: number) => {
     const unasked = (reason: string) => ({ settings: unknownWithReason(reason), blacklist: unknownWithReason(reason) });
-    const isOwn = host === access.host;
-    if (!isOwn && (!alive || query_port < 1)) return unasked('it is not alive');
-    if (!isOwn && at >= limits.maxFrontends)
+    const isFirstFe = host === access.host;
+    if (!isFirstFe && (!alive || query_port < 1)) return unasked('it is not alive');
+    if (!isFirstFe && index >= limits.maxFrontends)
       return unasked(`only ${limits.maxFrontends} FE${limits.maxFrontends === 1 ? ' was' : 's were'} asked`);
 
-    const reader = readerOf(isOwn ? access : { ...access, host, query_port }, limits, end);
-    const settings = isOwn ? own : mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
+    const reader = readerOf(isFirstFe ? access : { ...access, host, query_port }, limits, deadlineMs);
+    const settings = isFirstFe ? settingsOfFirstFe : mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
     const kinds = blacklistKindsOf(version).filter(kind => kind === 'be' || compute_nodes.length > 0);
     // An FE that has just failed to answer gets no second time limit.
     const blacklist = settings.known ? await reader.blacklistedIds(kinds) : settings;
     reader.close();
     return { settings, blacklist };
   };
-  const answers = await Promise.all(frontends.map(async (row, at) => ({ row, ...(await ask(row, at)) })));
+  const answers = await Promise.all(
+    frontends.map(async (row, index) => ({ row, ...(await readFrontend(row, index)) })),
+  );
 
   // If no FE is listed under the address that was asked, as behind a tunnel, add its settings under that address.
   const isNamed = frontends.some(({ host }) => host === access.host);
   return {
     fe_settings: {
-      ...(!isNamed && { [access.host]: own }),
+      ...(!isNamed && { [access.host]: settingsOfFirstFe }),
       ...Object.fromEntries(answers.map(({ row, settings }) => [row.host, settings])),
     },
     blacklists_by_fe: Object.fromEntries(

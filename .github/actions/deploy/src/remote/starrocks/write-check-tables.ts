@@ -31,7 +31,7 @@ type WriteCheckStatement =
   | { readonly kind: 'writeRow'; readonly rowNumber: number }
   | { readonly kind: 'dropRows' };
 
-function textsOf(statement: WriteCheckStatement, user: string): string[] {
+function sqlTextsOf(statement: WriteCheckStatement, user: string): string[] {
   switch (statement.kind) {
     case 'createRows': {
       const buckets = Math.max(1, Math.ceil(statement.backends / statement.replicas));
@@ -64,7 +64,7 @@ export async function sendWriteCheckStatement(
   statement: WriteCheckStatement,
   user: string,
 ): Promise<void> {
-  for (const text of textsOf(statement, user)) await sql.query(text);
+  for (const text of sqlTextsOf(statement, user)) await sql.query(text);
 }
 
 /**

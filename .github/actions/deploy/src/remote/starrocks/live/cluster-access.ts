@@ -23,7 +23,7 @@ export interface ClusterRoutes {
 
 type AccessOptions = FeQueryOptions & { readonly http_port: number };
 
-/** The ways to a cluster's nodes, and the rules about which node may be asked. All parts of `LiveCluster` share it. */
+/** The routes to a cluster's nodes, and the rules about which node may be asked. All parts of `LiveCluster` share it. */
 export class ClusterAccess {
   readonly desired: ClusterJson;
   readonly routes: ClusterRoutes;
@@ -52,6 +52,7 @@ export class ClusterAccess {
     const machine = machines[address];
     if (machine?.known !== true) return true;
     if (deployMarkerOfOtherCluster(machine.value, this.desired) !== null) return false;
+
     return [...machine.value.containers, ...machine.value.hand_made_containers].some(
       container => container.service === service,
     );
@@ -59,9 +60,9 @@ export class ClusterAccess {
 
   /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
   async askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
-    const ask = this.#routeToLeader(leader);
-    if (ask === undefined) return unknownWithReason('no FE was reached');
-    return queryFeOrFailureReason(ask, { ...this.options, session: ANSWERED_BY_LEADER }, work);
+    const route = this.#routeToLeader(leader);
+    if (route === undefined) return unknownWithReason('no FE was reached');
+    return queryFeOrFailureReason(route, { ...this.options, session: ANSWERED_BY_LEADER }, work);
   }
 
   /**
@@ -73,18 +74,21 @@ export class ClusterAccess {
     work: (connections: LeaderConnections) => Promise<T>,
     limitFactor = 1,
   ): Promise<KnownOrUnknown<T>> {
-    const ask = this.#routeToLeader(leader);
-    if (ask === undefined) return unknownWithReason('no FE was reached');
+    const route = this.#routeToLeader(leader);
+    if (route === undefined) return unknownWithReason('no FE was reached');
+
     const timeoutMs = this.options.timeoutMs * limitFactor;
-    const access = sqlAccessToFe(ask, { ...this.options, timeoutMs, session: ANSWERED_BY_LEADER });
-    const open = async () => (await this.sessions.lend(ask.address, access)).sql;
+    const access = sqlAccessToFe(route, { ...this.options, timeoutMs, session: ANSWERED_BY_LEADER });
+    const open = async () => (await this.sessions.lend(route.address, access)).sql;
+
     try {
       return knownValue(await withLeaderConnections(open, work));
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
-      const isLate = error instanceof SqlFailure && error.kind === 'timeout';
+
+      const hasTimedOut = error instanceof SqlFailure && error.kind === 'timeout';
       return unknownWithReason(
-        isLate
+        hasTimedOut
           ? `the leader did not answer a statement within ${timeoutMs / 1000} s; \`timeouts.query\` raises that limit`
           : errorMessageWithoutPeriod(error),
       );
@@ -92,8 +96,8 @@ export class ClusterAccess {
   }
 
   #routeToLeader(leader: string | null): MachineRoute | undefined {
-    const [ask] = new FeChoice(() => this.frontends(), leader).inOrder();
-    return ask;
+    const [route] = new FeChoice(() => this.frontends(), leader).inOrder();
+    return route;
   }
 
   /**
@@ -105,10 +109,11 @@ export class ClusterAccess {
       ({ host, row, answersRequests }) => !host.maintenance && row?.alive === true && answersRequests === null,
     );
     if (silent !== undefined) return unknownWithReason(`${silent.key} does not answer`);
-    const ask = this.frontends().find(({ address }) => {
+
+    const route = this.frontends().find(({ address }) => {
       const key = nodeKey(address, 'starrocks-fe');
       return isNodeResponding(world.node_answers, key) && !isAtConnectionLimit(world, key);
     });
-    return ask === undefined ? unknownWithReason('no FE answers') : knownValue(ask);
+    return route === undefined ? unknownWithReason('no FE answers') : knownValue(route);
   }
 }

@@ -16,11 +16,13 @@ export async function mayHaveReplicasInErrorState(
   const isClean = async ({ host, http_port, alive }: BackendRow): Promise<boolean> => {
     const route = routes.ask(host);
     if (!alive || route === undefined) return false;
+
     return readNodeMetrics(route, [ERROR_STATE_COUNTER], { ...options, http_port }).then(
       ([counter]) => counter?.value === 0,
       () => false,
     );
   };
+
   const holders = backends.filter(row => row.is_compute_node !== true);
   return (await Promise.all(holders.map(isClean))).includes(false);
 }

@@ -26,6 +26,7 @@ export class FrontendRoster {
   /** The leader comes first, then the living members. A new FE comes last, because it waits to be registered. */
   get addresses(): string[] {
     if (this.#rows === null) return frontendsToAsk(this.#desired, this.#machines);
+
     const { leader, answering_fe, frontends } = this.#rows;
     const members = frontends.toSorted((a, b) => Number(b.alive) - Number(a.alive) || compareAddresses(a.host, b.host));
     const declared = frontendsToAsk(this.#desired, {});

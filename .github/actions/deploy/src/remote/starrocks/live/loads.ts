@@ -31,11 +31,15 @@ export class LiveLoads {
     const answers = await Promise.all(
       kinds.map(async kind => ({ kind, rows: await this.#list(world, LOAD_LISTINGS[kind].statement) })),
     );
-    const listings = answers.map(({ kind, rows }) => [kind, mapKnown(rows, all => this.#jobsIn(all, kind))]);
+
+    const listings = answers.map(({ kind, rows }) => [
+      kind,
+      mapKnown(rows, knownRows => this.#jobsIn(knownRows, kind)),
+    ]);
     const routine = answers.find(({ kind }) => kind === 'routine load');
     return {
       ...withLoadListings(world, Object.fromEntries(listings)),
-      ...(routine && { stopped_loads: mapKnown(routine.rows, all => parseStoppedLoads(all, Date.now())) }),
+      ...(routine && { stopped_loads: mapKnown(routine.rows, rows => parseStoppedLoads(rows, Date.now())) }),
     };
   }
 
@@ -50,6 +54,7 @@ export class LiveLoads {
       const answer = await this.#access.askLeader(leader, sql => sql.query(statement));
       this.#errorsById.set(id, answer.known ? undefined : statementError(answer.reason));
     }
+
     const failed = jobs.filter(({ id }) => this.#errorsById.get(id) !== undefined);
     if (failed.length > 0)
       throw new DeployError({ code: 'E_LOADS', message: `StarRocks did not change ${loadNames(failed)}.`, hint: '' });
@@ -65,6 +70,7 @@ export class LiveLoads {
 
   async #list(world: World, statement: string): Promise<KnownOrUnknown<readonly SqlRow[]>> {
     if (!world.cluster.known || !canListLoads(world) || !this.#access.wayToBackends(world).known) return NOT_READ;
+
     const rows = await this.#access.askLeader(world.cluster.value.leader, sql => sql.query(statement));
     return rows.known ? rows : unknownWithReason(bareStarRocksErrorText(rows.reason));
   }

@@ -30,80 +30,88 @@ export class LiveMembers {
   /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
   async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_values_by_variable'>): Promise<World['cluster']> {
     this.#access.roster.noteMachines(before.hosts);
-    const last = before.cluster.known ? before.cluster.value.answering_fe : null;
+    const lastFe = before.cluster.known ? before.cluster.value.answering_fe : null;
     const mayAnswer = ({ address }: MachineRoute) => this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
-    const asks = new FeChoice(() => this.#access.frontends().filter(mayAnswer), last).inOrder();
-    const rows = await observeCluster(asks, {
+    const routes = new FeChoice(() => this.#access.frontends().filter(mayAnswer), lastFe).inOrder();
+
+    const rows = await observeCluster(routes, {
       ...this.#access.options,
       variableNames: variablesToRead(this.#access.desired, before),
       triesRoot: this.#mayRootLackPassword,
     });
     if (!rows.known) return rows;
+
     this.#mayRootLackPassword = rows.value.root_lacks_password;
     this.#access.roster.noteMembers(rows.value);
     if (rows.value.leader === null) return rows;
+
     this.#leadersDuringRun.add(rows.value.leader);
-    const all = {
+    const completed = {
       ...rows.value,
       leaders_during_run: [...this.#leadersDuringRun],
-      ...(await this.#namesIn(rows.value)),
+      ...(await this.#resolveHostNames(rows.value)),
     };
-    return knownValue(withBackendAddressesFromConfig(all, this.#access.desired.hosts));
+    return knownValue(withBackendAddressesFromConfig(completed, this.#access.desired.hosts));
   }
 
   /**
    * Resolves host names if a node is registered under an address that cluster.yaml does not have, to tell whether both
    * mean the same machine. The look-up runs on the machine of the FE that answered.
    */
-  async #namesIn({
+  async #resolveHostNames({
     answering_fe,
     frontends,
     backends,
   }: ClusterStatusRows): Promise<Pick<ClusterStatusRows, 'ip_by_host_name'>> {
     const declared = new Set(this.#access.desired.hosts.map(({ address }) => address));
-    const others = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
-    const names = new Set(others.length === 0 ? [] : [...others, ...declared].filter(isHostNameRatherThanIp));
-    const fresh = [...names].filter(name => !this.#addressByHostName.has(name));
-    const found = fresh.length === 0 ? undefined : await this.#access.routes.lookUp(fresh, answering_fe);
-    if (found !== undefined) for (const name of fresh) this.#addressByHostName.set(name, found.get(name) ?? null);
+    const undeclared = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
+    const names = new Set(undeclared.length === 0 ? [] : [...undeclared, ...declared].filter(isHostNameRatherThanIp));
+    if (names.size === 0) return {};
+
+    const newNames = [...names].filter(name => !this.#addressByHostName.has(name));
+    const addresses = newNames.length === 0 ? undefined : await this.#access.routes.lookUp(newNames, answering_fe);
+    if (addresses !== undefined) {
+      for (const name of newNames) this.#addressByHostName.set(name, addresses.get(name) ?? null);
+    }
+
     const resolved = [...names].flatMap(name => {
       const address = this.#addressByHostName.get(name) ?? null;
       return address === null ? [] : [[name, address] as const];
     });
-    return names.size === 0 ? {} : { ip_by_host_name: Object.fromEntries(resolved) };
+    return { ip_by_host_name: Object.fromEntries(resolved) };
   }
 
   /** Reads the blacklist of every FE that answers. */
   async blacklists(world: World): Promise<Pick<World, 'blacklists_by_fe' | 'lacks_blacklist_privilege'>> {
-    const v = readOnlyView(this.#access.desired, world);
-    const computes = v.rows?.backends.some(row => row.is_compute_node === true) === true;
-    const answering = allFrontends(v).filter(node => node.answersRequests === true);
+    const { desired, routes, options } = this.#access;
+    const view = readOnlyView(desired, world);
+    const hasComputeNodes = view.rows?.backends.some(row => row.is_compute_node === true) === true;
+    const answering = allFrontends(view).filter(node => node.answersRequests === true);
+
     const lists = await Promise.all(
       answering.map(async node => {
         const { address } = node.host;
-        const ask = this.#access.routes.ask(address);
-        const kinds: BlacklistKind[] =
-          computes && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist) ? ['be', 'cn'] : ['be'];
-        return [
-          address,
-          ask === undefined
-            ? unknownWithReason('not reached')
-            : await observeBlacklist(ask, kinds, this.#access.options),
-        ] as const;
+        const route = routes.ask(address);
+        if (route === undefined) return [address, unknownWithReason('not reached')] as const;
+
+        const hasCnList = hasComputeNodes && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist);
+        const kinds: BlacklistKind[] = hasCnList ? ['be', 'cn'] : ['be'];
+        return [address, await observeBlacklist(route, kinds, options)] as const;
       }),
     );
-    const read = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
+
+    const permitted = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
     return {
-      blacklists_by_fe: Object.fromEntries(read),
-      ...(read.length < lists.length && { lacks_blacklist_privilege: true }),
+      blacklists_by_fe: Object.fromEntries(permitted),
+      ...(permitted.length < lists.length && { lacks_blacklist_privilege: true }),
     };
   }
 
   /** Counts the jobs of StarRocks that run now. */
   async runningJobs(leader: string): Promise<KnownOrUnknown<RunningJobs>> {
-    const ask = this.#access.routes.ask(leader);
-    return ask === undefined
+    const route = this.#access.routes.ask(leader);
+    return route === undefined
       ? unknownWithReason(`${leader} was not reached`)
-      : observeRunningJobs(ask, this.#access.options);
+      : observeRunningJobs(route, this.#access.options);
   }
 }

@@ -36,22 +36,22 @@ export class LiveProbes {
    * Returns where clients connect: the virtual address once a machine holds it, or else each proxy that was reached.
    */
   proxies(machines: World['hosts']): ClientEndpoint[] {
-    const proxies = servicePlacementsOf(this.#access.desired.hosts).tools.flatMap(
-      ({ host, service: { kind, port } }) => {
-        const ask = kind === 'haproxy' ? this.#access.routes.ask(host.address) : undefined;
-        return ask === undefined ? [] : { ask, port };
-      },
-    );
-    const moving = virtualIpOf(this.#access.desired.hosts);
-    if (
-      moving === null ||
-      ![...reachedMachines(machines).values()].some(one => isVirtualIpHeldByCluster(moving.address, one))
-    )
-      return proxies.map(({ ask, port }) => ({ connect: () => ask.forward(ask.address, port) }));
+    const { desired, routes } = this.#access;
+    const proxies = servicePlacementsOf(desired.hosts).tools.flatMap(({ host, service: { kind, port } }) => {
+      const route = kind === 'haproxy' ? routes.ask(host.address) : undefined;
+      return route === undefined ? [] : { route, port };
+    });
+
+    const virtualIp = virtualIpOf(desired.hosts);
+    const isHeld =
+      virtualIp !== null &&
+      [...reachedMachines(machines).values()].some(machine => isVirtualIpHeldByCluster(virtualIp.address, machine));
+    if (!isHeld) return proxies.map(({ route, port }) => ({ connect: () => route.forward(route.address, port) }));
+
     // Stop at a closed port, as a real client would. Tunnel through another machine only if the SSH route itself fails,
     // which a reboot can cause.
     const connect = () =>
-      connectToFirstReachable(proxies, ({ ask }) => ask.forward(moving.address, moving.port), isPortClosed);
+      connectToFirstReachable(proxies, ({ route }) => route.forward(virtualIp.address, virtualIp.port), isPortClosed);
     return proxies.length === 0 ? [] : [{ connect }];
   }
 
@@ -62,29 +62,32 @@ export class LiveProbes {
     cluster: World['cluster'],
   ): Promise<World['node_answers']> {
     const gate = new Semaphore(PARALLEL_PROBES);
-    const found = hosts.flatMap(host => {
-      const ask = this.#access.routes.ask(host.address);
-      if (ask === undefined) return [];
+    const probes = hosts.flatMap(host => {
+      const route = this.#access.routes.ask(host.address);
+      if (route === undefined) return [];
+
       const nodes = [
         ...(host.fe === null ? [] : [{ name: host.fe.name, kind: 'fe' as const, port: host.fe.ports.query_port }]),
         ...host.be.map(be => ({ name: be.name, kind: 'be' as const, port: httpPort(host, be, cluster) })),
         ...(host.tools ?? []).filter(({ kind }) => kind !== 'keepalived'),
       ];
       return nodes.map(async ({ name, kind, port }) => {
-        const isThere = this.#access.mayAnswer(machines, host.address, name);
-        const answer = isThere
-          ? await gate.run(() => probeNode(kind, ask, port, this.#access.options))
+        const mayAnswer = this.#access.mayAnswer(machines, host.address, name);
+        const answer = mayAnswer
+          ? await gate.run(() => probeNode(kind, route, port, this.#access.options))
           : knownValue(false);
-        return [nodeKey(host.address, name), kind === 'fe' ? await this.#withRole(ask, answer) : answer] as const;
+        return [nodeKey(host.address, name), kind === 'fe' ? await this.#withRole(route, answer) : answer] as const;
       });
     });
-    return Object.fromEntries(await Promise.all(found));
+
+    return Object.fromEntries(await Promise.all(probes));
   }
 
   /** Adds the role of an FE at its connection limit. If all FEs are, nothing else tells whether one leads. */
   async #withRole(fe: MachineRoute, answer: NodeAnswer): Promise<NodeAnswer> {
     const { error } = answer;
     if (error?.kind !== 'connection-limit') return answer;
+
     const role = await readOwnRole(fe, this.#access.options);
     return role === null ? answer : { ...answer, error: { ...error, role } };
   }
@@ -95,18 +98,22 @@ export class LiveProbes {
    * @param machines the current state of the machines
    */
   async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['node_answers']> {
-    const found = servicePlacementsOf(hosts).tools.flatMap(
+    const { routes, options } = this.#access;
+    const probes = servicePlacementsOf(hosts).tools.flatMap(
       ({ host, service: { moving_address: address, port }, key }) => {
-        const [ask, machine] = [this.#access.routes.ask(host.address), machines[host.address]];
-        if (address === undefined || ask === undefined || machine?.known !== true) return [];
-        const answer = async (): Promise<KnownOrUnknown<boolean>> =>
+        const route = routes.ask(host.address);
+        const machine = machines[host.address];
+        if (address === undefined || route === undefined || machine?.known !== true) return [];
+
+        const probe = async (): Promise<KnownOrUnknown<boolean>> =>
           isVirtualIpHeldByCluster(address, machine.value)
-            ? probeNode('haproxy', { ...ask, address }, port, this.#access.options)
+            ? probeNode('haproxy', { ...route, address }, port, options)
             : knownValue(false);
-        return answer().then(value => [key, value] as const);
+        return probe().then(answer => [key, answer] as const);
       },
     );
-    return Object.fromEntries(await Promise.all(found));
+
+    return Object.fromEntries(await Promise.all(probes));
   }
 
   /**
@@ -114,18 +121,19 @@ export class LiveProbes {
    * @returns warnings about what could not be checked
    * @throws DeployError E_STORAGE
    */
-  async checkVolume(ask: MachineRoute, rows: World['cluster']): Promise<string[]> {
+  async checkVolume(route: MachineRoute, rows: World['cluster']): Promise<string[]> {
     const { volume, timeoutMs } = this.#access.options;
     if (volume === undefined) return [];
-    this.#isBucketByPath = (await checkStorage(ask, volume, { key: 'shared_data', timeoutMs })).isByPath;
+
+    this.#isBucketByPath = (await checkStorage(route, volume, { key: 'shared_data', timeoutMs })).isByPath;
     if (!rows.known || !rows.value.volume) return [];
 
     const mayHaveTables = async (): Promise<boolean> => {
-      const frontend = this.#access.routes.ask(rows.value.answering_fe) ?? ask;
+      const frontend = this.#access.routes.ask(rows.value.answering_fe) ?? route;
       const tables = await queryFeOrFailureReason(frontend, this.#access.options, sql => readExistingTables(sql));
       return !tables.known || [...tables.value].some(([database, { size }]) => isUserDatabase(database) && size > 0);
     };
-    return checkDataIsAtEndpoint(ask, volume, { volume: rows.value.volume, mayHaveTables }, timeoutMs);
+    return checkDataIsAtEndpoint(route, volume, { volume: rows.value.volume, mayHaveTables }, timeoutMs);
   }
 
   /** Asks the bucket from one machine, if possible from that of a compute node. */
@@ -133,14 +141,14 @@ export class LiveProbes {
     const { desired, routes, options } = this.#access;
     if (options.volume === undefined) return {};
 
-    const [ask] = desired.hosts
+    const [route] = desired.hosts
       .toSorted((a, b) => b.be.length - a.be.length)
       .flatMap(({ address }) => (hosts[address]?.known === true ? (routes.ask(address) ?? []) : []));
-    if (ask === undefined)
+    if (route === undefined)
       return { bucket: { failure: null, untested: 'The bucket was not tested: no machine answers.' } };
 
     const volume = cluster.known ? cluster.value.volume : undefined;
-    return { bucket: await readBucketHealth(ask, options.volume, volume, { access, timeoutMs: options.timeoutMs }) };
+    return { bucket: await readBucketHealth(route, options.volume, volume, { access, timeoutMs: options.timeoutMs }) };
   }
 
   /** The settings of the storage volume, with what `checkVolume` has found. */
@@ -157,6 +165,7 @@ export const hasBePortChanged = (host: CompiledHost, before: World['cluster'], n
 /** Returns the HTTP port that the leader knows, because cluster.yaml may already declare another one. */
 function httpPort({ address }: CompiledHost, be: BeService, cluster: World['cluster']): number {
   const port = be.ports.heartbeat_service_port;
-  const row = cluster.known ? cluster.value.backends.find(one => isBackendAt(one, { host: address, port })) : undefined;
+  const backends = cluster.known ? cluster.value.backends : [];
+  const row = backends.find(backend => isBackendAt(backend, { host: address, port }));
   return row !== undefined && row.http_port > 0 ? row.http_port : be.ports.be_http_port;
 }

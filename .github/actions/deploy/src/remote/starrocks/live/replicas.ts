@@ -57,19 +57,22 @@ export class LiveReplicas {
   /** Reads the replicas of every table, as a gate needs them. */
   async read({ cluster, table_replication: before }: World, depth: ReplicaDepth): Promise<ReplicaFacts> {
     if (!cluster.known) return { replicas: NOT_READ, table_replication: before };
+
     const rows = cluster.value;
-    const began = performance.now();
+    const beganAtMs = performance.now();
     let table_replication = before;
     const replicas = await this.#sweep(rows, async leader => {
       const tables = await listDataTables(leader.sql);
       this.#tables = tables;
       if (!before.known) table_replication = knownValue(await readTableReplication(leader, tables));
+
       if (await this.#needsCount(rows)) await this.#findSuspects(leader.sql);
       return readReplicaMap(leader, tables, await this.#sweepContext(leader.sql, rows), depth);
     });
     if (replicas.known) return { replicas, table_replication };
+
     // The leader may still work on a statement that has timed out.
-    this.#pauseAfter(began);
+    this.#pauseAfter(beganAtMs);
     return { replicas, table_replication: table_replication.known ? table_replication : replicas };
   }
 
@@ -79,17 +82,19 @@ export class LiveReplicas {
    */
   async poll(world: World, depth: ReplicaDepth): Promise<ReplicaFacts> {
     const { cluster, replicas: before, table_replication } = world;
-    const began = performance.now();
+    const beganAtMs = performance.now();
     const isIdle = before === NOT_READ || (before.known && before.value.unhealthy.length === 0);
-    if (isIdle || !cluster.known || began < this.#nextPollAtMs) return { replicas: before, table_replication };
+    if (isIdle || !cluster.known || beganAtMs < this.#nextPollAtMs) return { replicas: before, table_replication };
     if (!before.known) return this.read(world, depth);
+
     const names = new Set(tablesOfGroups(before.value.unhealthy));
     const tables = this.#tables.filter(table => names.has(qualifiedTableName(table)));
     const replicas = await this.#sweep(cluster.value, async leader => {
       const context = await this.#sweepContext(leader.sql, cluster.value);
       return { ...(await readReplicaMap(leader, tables, context, 'unhealthy')), healthy: before.value.healthy };
     });
-    this.#pauseAfter(began);
+
+    this.#pauseAfter(beganAtMs);
     return { replicas, table_replication };
   }
 
@@ -119,7 +124,8 @@ export class LiveReplicas {
 
   #pauseAfter(beganAtMs: number): void {
     const now = performance.now();
-    this.#nextPollAtMs = now + Math.min(PAUSE_MS.most, Math.max(PAUSE_MS.least, PAUSE_PER_READING * (now - beganAtMs)));
+    const pauseMs = PAUSE_PER_READING * (now - beganAtMs);
+    this.#nextPollAtMs = now + Math.min(PAUSE_MS.most, Math.max(PAUSE_MS.least, pauseMs));
   }
 
   #sweep<T>(rows: ClusterStatusRows, work: (leader: LeaderConnections) => Promise<T>): Promise<KnownOrUnknown<T>> {
@@ -131,11 +137,13 @@ export class LiveReplicas {
     world: World,
     rows: ClusterStatusRows,
   ): Promise<Required<Pick<World, 'tablet_health' | 'table_replication'>>> {
-    const [found, table_replication] = await Promise.all([
+    const [tabletHealth, table_replication] = await Promise.all([
       this.#tabletHealth(rows),
       world.table_replication.known ? world.table_replication : this.#sweep(rows, surveyTableReplication),
     ]);
-    const [totals, troubles] = [mapKnown(found, one => one.totals), mapKnown(found, one => one.troubles)];
+
+    const totals = mapKnown(tabletHealth, health => health.totals);
+    const troubles = mapKnown(tabletHealth, health => health.troubles);
     return { tablet_health: { totals, troubles }, table_replication };
   }
 
@@ -146,6 +154,7 @@ export class LiveReplicas {
     return this.#sweep(rows, async leader => {
       let listed: Promise<ListedDataTable[]> | undefined;
       const tables = () => (listed ??= listDataTables(leader.sql));
+
       const statistic = await readTabletStatistic(leader.sql, async name => hasViews(await tables(), name));
       const troubles = mayHaveTabletTroubles(statistic, rows.backends)
         ? await readTabletTroubles(leader, await tables(), rows.backends, statistic)
@@ -157,13 +166,14 @@ export class LiveReplicas {
   /** Adds to the cluster's state whether drains move, and what holds them. Sends nothing if no BE drains. */
   async withDrains(cluster: World['cluster']): Promise<World['cluster']> {
     if (!cluster.known || !cluster.value.backends.some(hasTabletsToDrain)) return cluster;
+
     const rows = cluster.value;
     return knownValue({ ...rows, drains: await this.#sweep(rows, leader => readDrains(leader, rows.backends)) });
   }
 
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
   async cloneError(leader: string): Promise<string | null> {
-    const found = await this.#access.askLeader(leader, readTabletCloneError);
-    return found.known ? found.value : null;
+    const answer = await this.#access.askLeader(leader, readTabletCloneError);
+    return answer.known ? answer.value : null;
   }
 }

@@ -1,5 +1,6 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { hasUpgradeOverrides } from '../../../planner/world/disks/node-data.ts';
 import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/nodes/placement.ts';
 import type { RunningSettings } from '../../../planner/world/settings/setting-drift.ts';
@@ -12,6 +13,8 @@ import {
   readReleaseChangeSettings,
 } from '../settings/read-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
+
+type SettingsOfNode = readonly [key: string, settings: RunningSettings[string]];
 
 export const NO_UPGRADE_OVERRIDES = { upgrade_overrides_by_fe: {}, leader_writes_images_by_fe: {} };
 
@@ -30,35 +33,26 @@ export class LiveSettings {
   async switches(
     machines: World['hosts'],
   ): Promise<Pick<World, 'upgrade_overrides_by_fe' | 'leader_writes_images_by_fe'>> {
-    const changing = this.#access.desired.hosts.some(host => {
-      const answer = machines[host.address];
-      if (answer?.known !== true) return false;
-      const { containers, fe } = answer.value;
-      const images = new Map<string, string>(nodeServicesOf(host).map(service => [service.name, service.image]));
-      const isOther = containers.some(
-        ({ service, image }) => !isProxyOrMonitoringService(service) && images.get(service) !== image,
-      );
-      return hasUpgradeOverrides(fe.state) || isOther;
-    });
-    if (!changing) return NO_UPGRADE_OVERRIDES;
+    const isChanging = this.#access.desired.hosts.some(host => isChangingVersion(host, machines));
+    if (!isChanging) return NO_UPGRADE_OVERRIDES;
 
-    const asks = this.#access
+    const routes = this.#access
       .frontends()
       .filter(({ address }) => this.#access.mayAnswer(machines, address, 'starrocks-fe'));
     const answers = await Promise.all(
-      asks.map(ask =>
-        queryFeOrNull(ask, this.#access.options, async sql => ({
-          address: ask.address,
+      routes.map(route =>
+        queryFeOrNull(route, this.#access.options, async sql => ({
+          address: route.address,
           ...(await readReleaseChangeSettings(sql)),
         })),
       ),
     );
 
-    const found = answers.filter(answer => answer !== null);
+    const readings = answers.filter(answer => answer !== null);
     return {
-      upgrade_overrides_by_fe: Object.fromEntries(found.map(({ address, overrides }) => [address, overrides])),
+      upgrade_overrides_by_fe: Object.fromEntries(readings.map(({ address, overrides }) => [address, overrides])),
       leader_writes_images_by_fe: Object.fromEntries(
-        found.flatMap(({ address, leaderWritesImages }) =>
+        readings.flatMap(({ address, leaderWritesImages }) =>
           leaderWritesImages === null ? [] : [[address, leaderWritesImages]],
         ),
       ),
@@ -67,33 +61,45 @@ export class LiveSettings {
 
   /**
    * Reads the settings of the nodes that answer, with one query for each FE and one for all BEs.
-   * @param ofBes names of settings that count even if they have their defaults
+   * @param beSettingNames names of BE settings that count even if they have their defaults
    */
-  async runningSettings(world: World, ofBes: readonly string[]): Promise<RunningSettings> {
-    const v = readOnlyView(this.#access.desired, world);
-    const frontends = v.frontends.flatMap(({ key, host, answersRequests }) => {
-      const ask = answersRequests === true ? this.#access.routes.ask(host.address) : undefined;
-      return ask === undefined
-        ? []
-        : queryFeOrFailureReason(ask, this.#access.options, readFeSettings).then(all => [key, all] as const);
+  async runningSettings(world: World, beSettingNames: readonly string[]): Promise<RunningSettings> {
+    const view = readOnlyView(this.#access.desired, world);
+    const [frontends, backends] = await Promise.all([
+      this.#readFrontendSettings(view),
+      this.#readBackendSettings(view, beSettingNames),
+    ]);
+    return Object.fromEntries([...frontends, ...backends]);
+  }
+
+  #readFrontendSettings(view: ClusterView): Promise<SettingsOfNode[]> {
+    const { routes, options } = this.#access;
+    const readings = view.frontends.flatMap(({ key, host, answersRequests }) => {
+      const route = answersRequests === true ? routes.ask(host.address) : undefined;
+      if (route === undefined) return [];
+      return queryFeOrFailureReason(route, options, readFeSettings).then(settings => [key, settings] as const);
     });
-    const backends = async () => {
-      const nodes = v.backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
-      if (nodes.length === 0) return [];
-      const way = this.#access.wayToBackends(world);
-      const byId = way.known
-        ? await queryFeOrFailureReason(way.value, this.#access.options, sql => readMutableBeSettings(sql, ofBes))
-        : way;
-      return nodes.map(({ key, row }) => {
-        if (!byId.known) return [key, byId] as const;
-        const own = byId.value.get(row?.id ?? '');
-        return [
-          key,
-          own === undefined ? unknownWithReason('be_configs has no rows for them') : knownValue(own),
-        ] as const;
-      });
-    };
-    return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
+    return Promise.all(readings);
+  }
+
+  async #readBackendSettings({ backends, world }: ClusterView, names: readonly string[]): Promise<SettingsOfNode[]> {
+    const nodes = backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
+    if (nodes.length === 0) return [];
+
+    const route = this.#access.wayToBackends(world);
+    const settingsById = route.known
+      ? await queryFeOrFailureReason(route.value, this.#access.options, sql => readMutableBeSettings(sql, names))
+      : route;
+
+    return nodes.map(({ key, row }): SettingsOfNode => {
+      if (!settingsById.known) return [key, settingsById];
+
+      const settings = settingsById.value.get(row?.id ?? '');
+      return [
+        key,
+        settings === undefined ? unknownWithReason('be_configs has no rows for them') : knownValue(settings),
+      ];
+    });
   }
 
   /** Reads these settings of the BEs that run. */
@@ -101,7 +107,21 @@ export class LiveSettings {
     world: World,
     names: readonly string[],
   ): Promise<KnownOrUnknown<Awaited<ReturnType<typeof readBeSettings>>>> {
-    const way = this.#access.wayToBackends(world);
-    return way.known ? queryFeOrFailureReason(way.value, this.#access.options, sql => readBeSettings(sql, names)) : way;
+    const route = this.#access.wayToBackends(world);
+    if (!route.known) return route;
+    return queryFeOrFailureReason(route.value, this.#access.options, sql => readBeSettings(sql, names));
   }
+}
+
+/** Whether a node of this machine runs another image than the declared one, or its FE has an upgrade's overrides. */
+function isChangingVersion(host: CompiledHost, machines: World['hosts']): boolean {
+  const machine = machines[host.address];
+  if (machine?.known !== true) return false;
+
+  const { containers, fe } = machine.value;
+  const declaredImages = new Map<string, string>(nodeServicesOf(host).map(service => [service.name, service.image]));
+  const runsOtherImage = containers.some(
+    ({ service, image }) => !isProxyOrMonitoringService(service) && declaredImages.get(service) !== image,
+  );
+  return hasUpgradeOverrides(fe.state) || runsOtherImage;
 }

@@ -51,38 +51,47 @@ export class LiveStatements {
   ): Promise<void> {
     const rows = freshRows.known ? freshRows : await this.#members.readRows({ hosts: {}, cluster: NOT_READ });
     const leader = rows.known ? (rows.value.leader ?? rows.value.answering_fe) : null;
+
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
-    if (statement.kind === 'awaitLoads') {
-      const read = async (databases: readonly Database[] | null) => {
-        const found = await this.#access.askLeader(leader, sql => readOpenTransactions(sql, databases));
-        return found.known ? found.value : null;
-      };
-      return this.runningLoadsWaiter.wait(read, watcher);
-    }
+    if (statement.kind === 'awaitLoads') return this.#awaitLoads(leader, watcher);
     if (statement.kind === 'replaceLeader') return this.#replaceLeader(statement, rows, watcher);
+
     // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
-    const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
-    const asked = isOfFe ? statement.node.host : leader;
-    const [ask, ...others] = new FeChoice(() => this.#access.frontends(), asked).inOrder();
-    if (ask === undefined || (isOfFe && ask.address !== asked)) throw noFeError();
-    const sql = sqlAccessToFe(ask, { ...this.#access.options, volume: this.#probes.testedVolume });
-    const told = <S extends SqlStatement>(one: S): S =>
-      rows.known ? statementWithRegisteredAddress(one, rows.value) : one;
-    if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
-    else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
-    else if (statement.is_first_trial !== true) await applyLiveSettings(sql, told(statement));
-    else {
-      const { fe_ready, be_ready } = this.#access.desired.timeouts;
-      await applySettingsWithRollback(told(statement), {
-        access: isOfFe
-          ? { ...sql, setOnThisFeOnly: values => applySettingsToOneFe(ask, values, this.#access.options) }
-          : sql,
-        otherFes: isOfFe ? others.map(one => sqlAccessToFe(one, this.#access.options)) : [],
-        readHealth: () => this.#healthOf(statement, rows),
-        watchPolicy: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
-        onProgress: watcher?.onProgress,
-      });
+    const isFeSetting = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
+    const target = isFeSetting ? statement.node.host : leader;
+    const [route, ...otherRoutes] = new FeChoice(() => this.#access.frontends(), target).inOrder();
+    if (route === undefined || (isFeSetting && route.address !== target)) throw noFeError();
+
+    const { desired, options } = this.#access;
+    const access = sqlAccessToFe(route, { ...options, volume: this.#probes.testedVolume });
+    const asRegistered = <S extends SqlStatement>(planned: S): S =>
+      rows.known ? statementWithRegisteredAddress(planned, rows.value) : planned;
+
+    if (statement.kind === 'transferLeader') return handLeadershipOver(access, asRegistered(statement));
+    if (statement.kind !== 'setSettings') {
+      await applyStatement(access, asRegistered(statement));
+      return;
     }
+    if (statement.is_first_trial !== true) return applyLiveSettings(access, asRegistered(statement));
+
+    const { fe_ready, be_ready } = desired.timeouts;
+    await applySettingsWithRollback(asRegistered(statement), {
+      access: isFeSetting
+        ? { ...access, setOnThisFeOnly: values => applySettingsToOneFe(route, values, options) }
+        : access,
+      otherFes: isFeSetting ? otherRoutes.map(fe => sqlAccessToFe(fe, options)) : [],
+      readHealth: () => this.#healthOf(statement, rows),
+      watchPolicy: { limitMs: (isFeSetting ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
+      onProgress: watcher?.onProgress,
+    });
+  }
+
+  #awaitLoads(leader: string | null, watcher?: ProgressAndAbortOptions): Promise<void> {
+    const readLoads = async (databases: readonly Database[] | null) => {
+      const answer = await this.#access.askLeader(leader, sql => readOpenTransactions(sql, databases));
+      return answer.known ? answer.value : null;
+    };
+    return this.runningLoadsWaiter.wait(readLoads, watcher);
   }
 
   async #replaceLeader(
@@ -91,12 +100,17 @@ export class LiveStatements {
     watcher?: ProgressAndAbortOptions,
   ): Promise<void> {
     if (!rows.known) throw noFeError();
+
     const { desired, routes, options } = this.#access;
-    const [from, to] = [rows.value.leader, successor.host].map(address => {
-      const [row, route] = [rows.value.frontends.find(({ host }) => host === address), routes.ask(address ?? '')];
+    const frontendAt = (address: string | null) => {
+      const row = rows.value.frontends.find(({ host }) => host === address);
+      const route = routes.ask(address ?? '');
       return row === undefined || route === undefined ? undefined : { row, route };
-    });
+    };
+    const from = frontendAt(rows.value.leader);
+    const to = frontendAt(successor.host);
     if (from === undefined || to === undefined) throw noFeError();
+
     await replaceLeader(from, to, { ...options, limitMs: desired.timeouts.fe_ready * 1000, signal: watcher?.signal });
   }
 
@@ -107,7 +121,8 @@ export class LiveStatements {
       this.#members.readRows({ hosts: {}, cluster: before }),
       this.#probes.probeNodes(hosts, {}, before),
     ]);
-    const v = readOnlyView(
+
+    const view = readOnlyView(
       { ...this.#access.desired, hosts },
       {
         hosts: {},
@@ -119,21 +134,23 @@ export class LiveStatements {
         upgrade_overrides_by_fe: {},
       },
     );
-    return (
-      [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answersRequests: null }
-    );
+    const changedNode = [...view.frontends, ...view.backends].find(candidate => candidate.service.name === service);
+    return changedNode ?? { row: null, answersRequests: null };
   }
 
   async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {
     if (!rows.known) throw noFeError();
-    const row = rows.value.backends.find(one => isBackendAt(one, node));
+
+    const row = rows.value.backends.find(backend => isBackendAt(backend, node));
     // A BE that is no longer registered needs no change: FEs drop it from their blacklists themselves.
     if (row === undefined) return;
+
     const changes = frontends.map(address => {
-      const ask = this.#access.routes.ask(address);
-      if (ask === undefined) return Promise.reject(noFeError());
-      return changeBlacklist(ask, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#access.options);
+      const route = this.#access.routes.ask(address);
+      if (route === undefined) return Promise.reject(noFeError());
+      return changeBlacklist(route, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#access.options);
     });
+
     // Wait for all FEs before throwing the first failure, so that no FE adds a blacklist entry after this step has
     // ended.
     await Promise.allSettled(changes);

@@ -6,7 +6,7 @@ import { declaredConfKeys, servesTls, shouldListConnections } from '../../../pla
 import { isContainerRunning } from '../../../planner/world/nodes/node-state.ts';
 import type { ConfTexts } from '../../../planner/world/settings/conf-sources.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
-import { queryFeOrFailureReason } from '../cluster-state.ts';
+import { type MachineRoute, queryFeOrFailureReason } from '../cluster-state.ts';
 import { readCertificateExpiry } from '../nodes/read-certificate.ts';
 import { readBeMetrics, readNodeMetrics } from '../nodes/read-metrics.ts';
 import { readUserConnections } from '../nodes/user-connections.ts';
@@ -18,7 +18,7 @@ type VitalsOfNode = readonly [key: string, vitals: NodeVitals];
 
 const DAY_MS = 86_400_000;
 
-const reading = <T>(work: Promise<T>): Promise<KnownOrUnknown<T>> =>
+const valueOrReason = <T>(work: Promise<T>): Promise<KnownOrUnknown<T>> =>
   work.then(knownValue, error => unknownWithReason(errorMessageWithoutPeriod(error)));
 
 /** Reads the facts for health checks that an ordinary observation lacks. */
@@ -34,62 +34,68 @@ export class LiveVitals {
    * that are known to be down or silent: they are reported anyway, and would only cost their time limit.
    */
   async read(world: World, files: ConfTexts): Promise<Pick<World, 'vitals_by_node'>> {
-    const v = readOnlyView(this.#access.desired, world);
-    const [frontends, backends] = await Promise.all([this.#ofFrontends(v, files), this.#ofBackends(v, files)]);
-    return {
-      vitals_by_node: Object.fromEntries([...frontends, ...backends]),
-    };
+    const view = readOnlyView(this.#access.desired, world);
+    const [frontends, backends] = await Promise.all([
+      this.#readFrontends(view, files),
+      this.#readBackends(view, files),
+    ]);
+    return { vitals_by_node: Object.fromEntries([...frontends, ...backends]) };
   }
 
-  #ofFrontends(v: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
+  #readFrontends(view: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
     const { routes, options } = this.#access;
-    const running = v.frontends.flatMap(node => {
-      const ask = node.answersRequests === true && isContainerRunning(node) ? routes.ask(node.host.address) : undefined;
-      return ask === undefined ? [] : { node, ask };
+    const running = view.frontends.flatMap(node => {
+      const isResponding = node.answersRequests === true && isContainerRunning(node);
+      const route = isResponding ? routes.ask(node.host.address) : undefined;
+      return route === undefined ? [] : { node, route };
     });
-    return Promise.all(
-      running.map(async ({ node, ask }): Promise<VitalsOfNode> => {
-        const daysLeft = async (): Promise<number> => {
-          const expiry = await readCertificateExpiry(ask, options);
-          if (expiry === null) throw new Error('it offers no TLS, although its conf names a key store');
-          return (expiry.getTime() - Date.now()) / DAY_MS;
-        };
-        const [metrics, certificate] = await Promise.all([
-          reading(readNodeMetrics(ask, healthMetricNames('fe'), options)),
-          servesTls(node, files) ? reading(daysLeft()) : undefined,
-        ]);
-        const name = node.row?.name;
-        const user_connections =
-          name !== undefined && shouldListConnections(v, node, metrics)
-            ? await queryFeOrFailureReason(ask, options, sql => readUserConnections(sql, name))
-            : NOT_READ;
-        return [node.key, { metrics, certificate_days_left: certificate ?? DOES_NOT_APPLY, user_connections }];
-      }),
-    );
+
+    const readings = running.map(async ({ node, route }): Promise<VitalsOfNode> => {
+      const [metrics, certificate] = await Promise.all([
+        valueOrReason(readNodeMetrics(route, healthMetricNames('fe'), options)),
+        servesTls(node, files) ? valueOrReason(this.#certificateDaysLeft(route)) : undefined,
+      ]);
+
+      const name = node.row?.name;
+      const user_connections =
+        name !== undefined && shouldListConnections(view, node, metrics)
+          ? await queryFeOrFailureReason(route, options, sql => readUserConnections(sql, name))
+          : NOT_READ;
+      return [node.key, { metrics, certificate_days_left: certificate ?? DOES_NOT_APPLY, user_connections }];
+    });
+    return Promise.all(readings);
   }
 
-  async #ofBackends(v: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
-    const { backends, world } = v;
+  async #certificateDaysLeft(fe: MachineRoute): Promise<number> {
+    const expiry = await readCertificateExpiry(fe, this.#access.options);
+    if (expiry === null) throw new Error('it offers no TLS, although its conf names a key store');
+    return (expiry.getTime() - Date.now()) / DAY_MS;
+  }
+
+  async #readBackends(view: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
+    const { backends, world } = view;
     const nodes = backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
     if (nodes.length === 0) return [];
-    const keysOf = (node: BeNode) => declaredConfKeys(v, node, files);
+
+    const keysOf = (node: BeNode) => declaredConfKeys(view, node, files);
     const declared = [...new Set(nodes.flatMap(keysOf))];
-    const way = this.#access.wayToBackends(world);
-    const answer = way.known
-      ? await queryFeOrFailureReason(way.value, this.#access.options, async sql => ({
+    const route = this.#access.wayToBackends(world);
+    const answer = route.known
+      ? await queryFeOrFailureReason(route.value, this.#access.options, async sql => ({
           metrics: await readBeMetrics(sql, healthMetricNames('be')),
           listed: new Set(declared.length === 0 ? [] : (await readBeSettings(sql, declared)).map(([name]) => name)),
         }))
-      : way;
+      : route;
+
     return nodes.map((node): VitalsOfNode => {
       if (!answer.known) return [node.key, { metrics: answer }];
+
       const { metrics, listed } = answer.value;
-      const own = metrics.get(node.row?.id ?? '');
-      if (own === undefined) return [node.key, { metrics: unknownWithReason('be_metrics has no rows for it') }];
-      return [
-        node.key,
-        { metrics: knownValue(own), unknown_conf_keys: knownValue(keysOf(node).filter(key => !listed.has(key))) },
-      ];
+      const samples = metrics.get(node.row?.id ?? '');
+      if (samples === undefined) return [node.key, { metrics: unknownWithReason('be_metrics has no rows for it') }];
+
+      const unknownKeys = keysOf(node).filter(key => !listed.has(key));
+      return [node.key, { metrics: knownValue(samples), unknown_conf_keys: knownValue(unknownKeys) }];
     });
   }
 }

@@ -21,20 +21,23 @@ export async function readOpenTransactions(
   sql: SqlConnection,
   databases: readonly Database[] | null,
 ): Promise<OpenTransaction[]> {
-  const found: { readonly database: Database; readonly row: SqlRow }[] = [];
+  const open: { readonly database: Database; readonly row: SqlRow }[] = [];
   for (const database of databases ?? (await listDatabasesWithTransactions(sql))) {
     // The database may have been dropped in the meantime.
     const rows = await sql.query(showRunningTransactionsStatement(database)).catch(emptyRowsOnNotFoundError);
-    for (const row of rows) if (UNCOMMITTED.has(row['TransactionStatus'] ?? '')) found.push({ database, row });
+    for (const row of rows) if (UNCOMMITTED.has(row['TransactionStatus'] ?? '')) open.push({ database, row });
   }
-  if (found.length === 0) return [];
+  if (open.length === 0) return [];
+
   const now = await readLeadersTime(sql);
-  return found.map(({ database, row }) => parseTransaction(database, row, now)).sort((a, b) => +a.id - +b.id);
+  return open
+    .map(({ database, row }) => parseTransaction(database, row, now))
+    .sort((a, b) => Number(a.id) - Number(b.id));
 }
 
 /** Returns each of their databases once. */
-export const databasesOf = (all: readonly { readonly database: Database }[]): Database[] => [
-  ...new Map(all.map(({ database }) => [database.id, database])).values(),
+export const databasesOf = (items: readonly { readonly database: Database }[]): Database[] => [
+  ...new Map(items.map(({ database }) => [database.id, database])).values(),
 ];
 
 const listDatabasesWithTransactions = async (sql: SqlConnection): Promise<Database[]> =>
@@ -50,16 +53,19 @@ function parseTransaction(database: Database, row: SqlRow, now: number): OpenTra
   const columns = new SqlRowReader("SHOW PROC '/transactions/…/running'", row);
   const secondsSince = (column: string): number => Math.max(0, (now - parseStarRocksTime(row[column] ?? '')) / 1000);
   const is_prepared = columns.text('TransactionStatus') === 'PREPARED';
+
   // A prepared transaction gets a new time limit (TransactionState.isTimeout), which older releases do not show.
-  const [since, limitMs] = is_prepared ? ['PreparedTime', 'PreparedTimeoutMs'] : ['PrepareTime', 'TimeoutMs'];
-  const left = Number(row[limitMs]) / 1000 - secondsSince(since);
+  const startColumn = is_prepared ? 'PreparedTime' : 'PrepareTime';
+  const limitColumn = is_prepared ? 'PreparedTimeoutMs' : 'TimeoutMs';
+  const secondsLeft = Number(row[limitColumn]) / 1000 - secondsSince(startColumn);
+
   return {
     id: columns.text('TransactionId'),
     database,
     label: columns.text('Label'),
     is_prepared,
     age_seconds: secondsSince('PrepareTime'),
-    seconds_until_timeout: left > 0 ? left : null,
+    seconds_until_timeout: secondsLeft > 0 ? secondsLeft : null,
   };
 }
 

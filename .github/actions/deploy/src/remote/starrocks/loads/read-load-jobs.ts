@@ -29,12 +29,15 @@ const causeOrNone = (text = ''): string => (text !== 'NULL' && causeIn(text)) ||
 
 function parseView(row: SqlRow): LoadJob {
   const { MATERIALIZED_VIEW_ID: id = '', TABLE_SCHEMA: database = '', TABLE_NAME: name = '' } = row;
-  const [isActive, reason] = [row['IS_ACTIVE'] === 'true', row['INACTIVE_REASON']];
+  const isActive = row['IS_ACTIVE'] === 'true';
+  const reason = row['INACTIVE_REASON'];
+  const inactiveState = reason === DEACTIVATED_BY_HAND ? 'by-hand' : 'failed';
+
   return {
     kind: 'materialized view',
     id,
     name: `${database}.${name}`,
-    state: isActive ? 'running' : reason === DEACTIVATED_BY_HAND ? 'by-hand' : 'failed',
+    state: isActive ? 'running' : inactiveState,
     reason: isActive ? '' : causeOrNone(reason),
     resume_statement: `ALTER MATERIALIZED VIEW ${sqlName(database, name)} ACTIVE`,
   };

@@ -16,8 +16,9 @@ export const LIST_ROUTINE_LOADS =
 
 /** Parses a column that holds a flat JSON object, such as the offsets by partition. */
 export function parseJobColumn(text = ''): Record<string, string> {
-  const found = parseJson(text);
-  return Object.fromEntries(Object.entries(found instanceof Object ? found : {}).map(([key, one]) => [key, `${one}`]));
+  const parsed = parseJson(text);
+  const entries = Object.entries(parsed instanceof Object ? parsed : {});
+  return Object.fromEntries(entries.map(([key, value]) => [key, `${value}`]));
 }
 
 /**
@@ -36,7 +37,10 @@ const PAUSES_BY_CODE: Readonly<Record<string, LoadJob['state']>> = {
 function stateOf({ STATE: state, REASONS_OF_STATE_CHANGED: reason = '' }: SqlRow): LoadJob['state'] {
   if (state === 'STOPPED' || state === 'CANCELLED') return 'ended';
   if (state !== 'PAUSED') return state === 'NEED_SCHEDULE' ? 'starting' : 'running';
-  return reason === '' ? 'unknown-reason' : (PAUSES_BY_CODE[/errCode = (\d+)/.exec(reason)?.[1] ?? ''] ?? 'failed');
+  if (reason === '') return 'unknown-reason';
+
+  const [, code = ''] = /errCode = (\d+)/.exec(reason) ?? [];
+  return PAUSES_BY_CODE[code] ?? 'failed';
 }
 
 const MAX_REASON_LENGTH = 200;
@@ -82,21 +86,22 @@ const DAY_MS = 86_400_000;
 const asUtc = (time = ''): number => Date.parse(`${time.replace(' ', 'T')}Z`);
 
 /** The zone of END_TIME differs by release, so the day is only rough. A dropped database shows its id as its name. */
-const isRecentlyCancelled = (row: SqlRow, all: readonly SqlRow[], nowMs: number): boolean =>
-  row['STATE'] === 'CANCELLED' &&
-  nowMs - asUtc(row['END_TIME']) < DAY_MS &&
-  !all.some(
-    later =>
-      Number(later['ID']) > Number(row['ID']) &&
-      later['NAME'] === row['NAME'] &&
-      (later['DB_NAME'] === row['DB_NAME'] || /^\d+$/.test(row['DB_NAME'] ?? '')),
-  );
+function isRecentlyCancelled(row: SqlRow, allRows: readonly SqlRow[], nowMs: number): boolean {
+  const isSuccessor = (later: SqlRow): boolean =>
+    Number(later['ID']) > Number(row['ID']) &&
+    later['NAME'] === row['NAME'] &&
+    (later['DB_NAME'] === row['DB_NAME'] || /^\d+$/.test(row['DB_NAME'] ?? ''));
+
+  return row['STATE'] === 'CANCELLED' && nowMs - asUtc(row['END_TIME']) < DAY_MS && !allRows.some(isSuccessor);
+}
 
 /** Returns how far a zone of Java, such as `Asia/Shanghai` or `GMT+08:00`, is ahead of UTC; null for an unknown zone. */
 function zoneOffsetMs(timeZone: string | undefined, nowMs: number): number | null {
   if (timeZone === undefined) return null;
+
   const [, offset] = /^(?:GMT|UTC|UT)?([+-]\d\d:\d\d)$/.exec(timeZone) ?? [];
   if (offset !== undefined) return -Date.parse(`1970-01-01T00:00:00${offset}`);
+
   try {
     return asUtc(new Date(nowMs).toLocaleString('sv-SE', { timeZone })) - nowMs;
   } catch {
@@ -105,7 +110,7 @@ function zoneOffsetMs(timeZone: string | undefined, nowMs: number): number | nul
 }
 
 /** From UTC-12 to UTC+14, in quarters of an hour. */
-const ALL_ZONE_OFFSETS_MS = Array.from({ length: 105 }, (_, at) => (at - 48) * 900_000);
+const ALL_ZONE_OFFSETS_MS = Array.from({ length: 105 }, (_, index) => (index - 48) * 900_000);
 
 /**
  * A message stays until the next one, but a job renews it for as long as it is true. If its time or its zone is unknown,
@@ -115,9 +120,10 @@ function hasRecentMessage(row: SqlRow, nowMs: number, limitMs: number): boolean 
   const { OTHER_MSG: message = '', FE_TIME_ZONE: zone } = row;
   const [, time] = /^\[([\d :-]{19})\]/.exec(message) ?? [];
   if (time === undefined) return message !== '' && !wasIdle(row);
+
   const offset = zoneOffsetMs(zone, nowMs);
   const offsets = offset !== null || wasIdle(row) ? [offset ?? 0] : ALL_ZONE_OFFSETS_MS;
-  return offsets.map(one => nowMs + one - asUtc(time)).some(ageMs => Math.abs(ageMs) < limitMs);
+  return offsets.map(offsetMs => nowMs + offsetMs - asUtc(time)).some(ageMs => Math.abs(ageMs) < limitMs);
 }
 
 /** Returns why a running job loads no new messages; null if it does, or if there are none. */
@@ -127,11 +133,14 @@ function whyStalled(row: SqlRow, nowMs: number): string | null {
   const loadedAt = Object.values(parseJobColumn(row['TIMESTAMP_PROGRESS']))
     .map(Number)
     .filter(ms => ms > 0);
+
   if (loadedAt.some(ms => nowMs - ms < limitMs)) return null;
   if (hasRecentMessage(row, nowMs, limitMs)) return wasIdle(row) ? null : causeIn(row['OTHER_MSG']);
   if (loadedAt.length === 0 || !hasOffsets(row)) return null;
+
   // A job that has loaded everything shows a lag of 1.
-  const lag = Object.values(parseJobColumn(row['OFFSET_LAG'])).reduce((sum, one) => sum + Math.max(0, +one - 1), 0);
+  const partitionLags = Object.values(parseJobColumn(row['OFFSET_LAG'])).map(Number);
+  const lag = partitionLags.reduce((sum, partitionLag) => sum + Math.max(0, partitionLag - 1), 0);
   return lag > 0 ? `${plural(lag, 'message waits', 'messages wait')} in its source` : null;
 }
 
@@ -142,6 +151,7 @@ export const parseStoppedLoads = (rows: readonly SqlRow[], nowMs: number): Stopp
       const { name, state, reason } = parseRoutineLoad(row);
       if (row['STATE'] === 'PAUSED') return [{ name, state: 'paused', reason }];
       if (state === 'ended') return isRecentlyCancelled(row, rows, nowMs) ? [{ name, state: 'cancelled', reason }] : [];
+
       const why = whyStalled(row, nowMs);
       return why === null ? [] : [{ name, state: 'stalled', reason: why }];
     })

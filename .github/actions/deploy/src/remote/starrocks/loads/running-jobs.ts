@@ -42,23 +42,25 @@ export async function observeRunningJobs(
     const { status, body } = await httpGet(await connect(), place, METRICS_BYTES);
     return status === 200 ? knownValue(countJobsInMetrics(body)) : unknownWithReason(`/metrics answers with ${status}`);
   });
+
   const parts = await Promise.all([
     metrics.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
     queryFeOrFailureReason(leader, options, countRunningBackups),
   ]);
+
   const jobs = new Map(parts.flatMap(part => (part.known ? [...part.value] : [])));
   return parts.find(part => !part.known && jobs.size === 0) ?? knownValue(jobs);
 }
 
 export function countJobsInMetrics(metrics: string): RunningJobs {
-  const found = new Map<string, number>();
+  const counts = new Map<string, number>();
   for (const line of metrics.split('\n')) {
     for (const [kind, sample] of JOB_METRICS) {
       const count = Number(sample.exec(line)?.[1] ?? 0);
-      if (count > 0) found.set(kind, (found.get(kind) ?? 0) + count);
+      if (count > 0) counts.set(kind, (counts.get(kind) ?? 0) + count);
     }
   }
-  return found;
+  return counts;
 }
 
 /**
@@ -84,15 +86,18 @@ export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyM
     ['backup', backups?.filter(isJobRunning).length ?? 0],
     ['restore', restores?.filter(isJobRunning).length ?? 0],
   ]);
+
   // Fall back to the BEs' task counts if a list could not be read. A user without REPOSITORY on SYSTEM or EXPORT on a
   // table also sees tasks, but no jobs.
-  if (backups === null || restores === null || (backups.length === 0 && running.get('restore') === 0)) {
+  const mayMissJobs = backups === null || restores === null || (backups.length === 0 && running.get('restore') === 0);
+  if (mayMissJobs) {
     const tasks = await sql.query("SHOW PROC '/tasks'");
     for (const { TaskType: type = '', TotalNum: count } of tasks) {
       const kind = JOB_KIND_BY_TASK[type];
       if (kind !== undefined && Number(count) > 0) running.set(kind, running.get(kind) || 1);
     }
   }
+
   return new Map([...running].filter(([, count]) => count > 0));
 }
 
@@ -149,22 +154,27 @@ export class RunningLoadsWaiter {
     { onProgress, signal }: ProgressAndAbortOptions = {},
   ): Promise<void> {
     const { limitMs, minimumWaitMs, pollMs } = this.#timing;
-    const began = performance.now();
-    const isOver = () => performance.now() - began >= limitMs || signal?.aborted === true;
-    let first = await read(null);
-    while (first === null && !isOver()) first = await sleep(pollMs).then(() => read(null));
-    let left = (first ?? []).filter(({ id }) => !this.#overdue.has(id));
-    while (left.length > 0 && !isOver()) {
+    const beganAtMs = performance.now();
+    const elapsedMs = () => performance.now() - beganAtMs;
+    const isOver = () => elapsedMs() >= limitMs || signal?.aborted === true;
+
+    let initial = await read(null);
+    while (initial === null && !isOver()) initial = await sleep(pollMs).then(() => read(null));
+
+    let pending = (initial ?? []).filter(({ id }) => !this.#overdue.has(id));
+    while (pending.length > 0 && !isOver()) {
       // A load that has lasted long is not asked about as often.
-      await sleep(Math.min(Math.max(pollMs, (performance.now() - began) / 4), 8 * pollMs));
-      const before = new Set(left.map(({ id }) => id));
-      left = ((await read(databasesOf(left))) ?? left).filter(({ id }) => before.has(id));
-      const [oldest] = left;
-      if (oldest !== undefined && performance.now() - began >= minimumWaitMs)
-        onProgress?.(`${plural(left.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name}`);
+      await sleep(Math.min(Math.max(pollMs, elapsedMs() / 4), 8 * pollMs));
+      const pendingIds = new Set(pending.map(({ id }) => id));
+      pending = ((await read(databasesOf(pending))) ?? pending).filter(({ id }) => pendingIds.has(id));
+
+      const [oldest] = pending;
+      if (oldest !== undefined && elapsedMs() >= minimumWaitMs)
+        onProgress?.(`${plural(pending.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name}`);
     }
     if (signal?.aborted === true) return;
-    for (const one of left) this.#overdue.set(one.id, one);
-    await sleep(Math.max(0, began + minimumWaitMs - performance.now()));
+
+    for (const load of pending) this.#overdue.set(load.id, load);
+    await sleep(Math.max(0, minimumWaitMs - elapsedMs()));
   }
 }

@@ -74,6 +74,7 @@ export async function changeBlacklist(
     );
     if (isListed !== (change === 'add')) throw noEffectError(fe, text);
   };
+
   let routeError: unknown = null;
   const forward: MachineRoute['forward'] = (host, port) => {
     routeError = null;
@@ -82,6 +83,7 @@ export async function changeBlacklist(
       throw error;
     });
   };
+
   await withRetries(BUSY_FE_RETRY, () =>
     withFeConnection({ ...fe, forward }, options, attempt).catch(error => {
       if (isPortClosed(routeError)) return;

@@ -18,5 +18,7 @@ export async function readOwnRole(
   const answer = await withStreamsToNodePort(fe, target.port, options, async connect =>
     httpGet(await connect(), target, ANSWER_BYTES),
   ).catch(() => null);
-  return ROLES.find(role => answer?.status === 200 && answer.body.includes(`"role":"${role}"`)) ?? null;
+  if (answer?.status !== 200) return null;
+
+  return ROLES.find(role => answer.body.includes(`"role":"${role}"`)) ?? null;
 }

@@ -20,7 +20,7 @@ export function httpGet(
   limit: number,
 ): Promise<{ readonly status: number; readonly body: string }> {
   return new Promise((resolve, reject) => {
-    const asked = request({ ...place, createConnection: () => stream }, response => {
+    const outgoing = request({ ...place, createConnection: () => stream }, response => {
       let body = '';
       response.setEncoding('utf8');
       response.on('data', chunk => {
@@ -30,8 +30,9 @@ export function httpGet(
       response.on('end', () => resolve({ status: response.statusCode ?? 0, body }));
       response.on('error', reject);
     });
-    asked.on('error', reject);
-    asked.end();
+
+    outgoing.on('error', reject);
+    outgoing.end();
   });
 }
 
@@ -69,15 +70,17 @@ export async function streamLoad(
   let answer = await put(fe, load);
   if (answer.location !== undefined) {
     const url = new URL(answer.location);
-    const [host, port] = [url.hostname.replace(/^\[|\]$/g, ''), Number(url.port || 80)];
+    const host = url.hostname.replace(/^\[|\]$/g, '');
+    const port = Number(url.port || 80);
     answer = await put({ host, port, stream: await forward(host, port) }, load);
   }
+
   const { Status, Message = `The answer to the load has the HTTP status ${answer.status}` } = fieldsOf(answer.body);
   if (!ACKNOWLEDGED_STATUSES.includes(Status)) throw new Error(createLogMasker([])(String(Message)));
 }
 
 async function put({ host, port, stream }: HttpStream, { database, table, csv, user, password, signal }: StreamLoad) {
-  const sent = request({
+  const outgoing = request({
     host,
     port,
     method: 'PUT',
@@ -89,9 +92,10 @@ async function put({ host, port, stream }: HttpStream, { database, table, csv, u
     signal,
   });
   // Send the rows when the server asks. Ignore errors here: an unhandled one after the answer would end the process.
-  sent.on('continue', () => sent.end(csv)).on('error', () => undefined);
+  outgoing.on('continue', () => outgoing.end(csv)).on('error', () => undefined);
+
   try {
-    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
     return { status: response.statusCode, location: response.headers.location, body: await text(response) };
   } finally {
     stream.destroy();

@@ -71,13 +71,14 @@ const COMMANDS: Readonly<Record<Exclude<NodeStatement['kind'], 'setLocation' | '
  * @throws DeployError E_SQL_VALUE for an invalid address, port or label
  */
 export function nodeStatementText(statement: NodeStatement): string {
-  const where = quotedNode(statement);
-  if (statement.kind === 'abandonBackend') return `${COMMANDS.dropBackend} ${where} FORCE`;
-  if (statement.kind !== 'setLocation') return `${COMMANDS[statement.kind]} ${where}`;
+  const node = quotedNode(statement);
+  if (statement.kind === 'abandonBackend') return `${COMMANDS.dropBackend} ${node} FORCE`;
+  if (statement.kind !== 'setLocation') return `${COMMANDS[statement.kind]} ${node}`;
+
   const { location } = statement;
   // An empty label takes the old one away.
   if (location !== '' && !LOCATION_LABEL.test(location)) refuseValue('a location label like rack:r1', location);
-  return `ALTER SYSTEM MODIFY BACKEND ${where} SET ("labels.location" = "${location}")`;
+  return `ALTER SYSTEM MODIFY BACKEND ${node} SET ("labels.location" = "${location}")`;
 }
 
 export const sqlConflictError = (what: string) =>

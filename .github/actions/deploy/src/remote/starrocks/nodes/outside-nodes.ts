@@ -22,28 +22,39 @@ export async function findOutsiders(
   endpoints: readonly RecordedEndpoint[],
   question: Question,
 ): Promise<Outsider[]> {
-  const asked = await Promise.all(endpoints.map(async one => ({ one, answer: await ask(from, one, question) })));
-  const others = new Set(asked.flatMap(({ one, answer }) => (answer === 'other-cluster' ? one.host : [])));
-  return asked.flatMap(({ one, answer }) =>
-    answer === 'none' || answer === 'other-cluster' || others.has(one.host)
-      ? []
-      : { ...one, asked_from: from.address, state: answer },
+  const probes = await Promise.all(
+    endpoints.map(async endpoint => ({ endpoint, answer: await probeEndpoint(from, endpoint, question) })),
   );
+  const foreignHosts = new Set(
+    probes.flatMap(({ endpoint, answer }) => (answer === 'other-cluster' ? endpoint.host : [])),
+  );
+
+  return probes.flatMap(({ endpoint, answer }) => {
+    if (answer === 'none' || answer === 'other-cluster' || foreignHosts.has(endpoint.host)) return [];
+    return { ...endpoint, asked_from: from.address, state: answer };
+  });
 }
 
-async function ask(from: MachineRoute, { kind, host, port }: RecordedEndpoint, question: Question): Promise<Answer> {
+async function probeEndpoint(
+  from: MachineRoute,
+  { kind, host, port }: RecordedEndpoint,
+  question: Question,
+): Promise<Answer> {
   // A leader sends the same request to every FE in its metadata, as its heartbeat (BootstrapFinishAction.java).
   const bootstrap = `/api/bootstrap${question.token === null ? '' : `?token=${encodeURIComponent(question.token)}`}`;
   const target = { host, port, path: kind === 'fe' ? bootstrap : '/api/health' };
+
   let isForbidden = false;
-  const forward: MachineRoute['forward'] = (...to) =>
-    from.forward(...to).catch(error => {
+  const forward: MachineRoute['forward'] = (...destination) =>
+    from.forward(...destination).catch(error => {
       isForbidden = isForwardingForbidden(error);
       throw error;
     });
+
   const answer = await withStreamsToNodePort({ ...from, address: host, forward }, port, question, async connect =>
     httpGet(await connect(), target, ANSWER_BYTES),
   ).catch(() => null);
+
   if (answer === null) return isForbidden ? 'unasked' : 'none';
   if (answer.body.includes('"msg":"invalid parameter"')) return 'other-cluster';
   // With `enable_http_auth`, a node may ask for a login first.

@@ -14,10 +14,11 @@ const PROTOCOL_VERSION = 10;
  * Returns when the certificate that an FE shows its clients expires; null if the FE offers no TLS. Ends after the TLS
  * handshake, so it needs no login.
  */
-export const readCertificateExpiry = (ask: MachineRoute, options: FeQueryOptions): Promise<Date | null> =>
-  withStreamsToNodePort(ask, options.query_port, options, async connect => {
+export const readCertificateExpiry = (route: MachineRoute, options: FeQueryOptions): Promise<Date | null> =>
+  withStreamsToNodePort(route, options.query_port, options, async connect => {
     const stream = await connect();
     if (!offersTls(await readPacket(stream))) return null;
+
     stream.write(tlsRequest());
     // The certificate is only read, and nothing is sent over this connection.
     const socket = connectTls({ socket: stream, rejectUnauthorized: false }).on('error', () => undefined);

@@ -12,19 +12,21 @@ export function parseMetricSamples(text: string, names: readonly string[]): Metr
   const line = new RegExp(`^(${names.join('|')})(?:\\{(.*)\\})? (\\S+)$`, 'gm');
   return [...text.matchAll(line)].map(([, name = '', labels = '', value]) => ({
     name,
-    labels: Object.fromEntries([...labels.matchAll(/(\w+)="([^"]*)"/g)].map(([, label, own]) => [label, own])),
+    labels: Object.fromEntries(
+      [...labels.matchAll(/(\w+)="([^"]*)"/g)].map(([, label, labelValue]) => [label, labelValue]),
+    ),
     value: Number(value),
   }));
 }
 
 /** Reads metrics of one FE or BE over HTTP, which needs no login and works while all SQL connections are taken. */
 export const readNodeMetrics = (
-  ask: MachineRoute,
+  route: MachineRoute,
   names: readonly string[],
   options: Pick<NodeQueryOptions, 'timeoutMs'> & { readonly http_port: number },
 ): Promise<MetricSample[]> =>
-  withStreamsToNodePort(ask, options.http_port, options, async connect => {
-    const place = { host: ask.address, port: options.http_port, path: '/metrics' };
+  withStreamsToNodePort(route, options.http_port, options, async connect => {
+    const place = { host: route.address, port: options.http_port, path: '/metrics' };
     const { status, body } = await httpGet(await connect(), place, MAX_METRICS_LENGTH);
     if (status !== 200) throw new Error(`GET /metrics has the status ${status}`);
     return parseMetricSamples(body, names);
@@ -41,11 +43,13 @@ export async function readBeMetrics(
   sql: SqlConnection,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, readonly MetricSample[]>> {
-  const byId = groupBy(await sql.query(beMetricsStatement(names)), row => row['BE_ID'] ?? '');
-  const sample = ({ NAME, LABELS = '', VALUE }: Readonly<Record<string, string>>): MetricSample => ({
+  const rowsById = groupBy(await sql.query(beMetricsStatement(names)), row => row['BE_ID'] ?? '');
+  const toSample = ({ NAME, LABELS = '', VALUE }: Readonly<Record<string, string>>): MetricSample => ({
     name: `${BE_PREFIX}${NAME}`,
-    labels: Object.fromEntries([...LABELS.matchAll(/(\w+)=([^,]*)/g)].map(([, label, own]) => [label, own])),
+    labels: Object.fromEntries(
+      [...LABELS.matchAll(/(\w+)=([^,]*)/g)].map(([, label, labelValue]) => [label, labelValue]),
+    ),
     value: Number(VALUE),
   });
-  return new Map([...byId].map(([id, rows]) => [id, rows.map(sample)]));
+  return new Map([...rowsById].map(([id, rows]) => [id, rows.map(toSample)]));
 }

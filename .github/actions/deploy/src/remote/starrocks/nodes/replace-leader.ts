@@ -43,20 +43,25 @@ const MOST_REQUESTS = 3;
  */
 export async function replaceLeader(leader: Frontend, successor: Frontend, options: Options): Promise<void> {
   const { limitMs, signal, pauseMs = 1000 } = options;
-  const end = performance.now() + limitMs;
-  let [requests, agreements] = [0, 0];
+  const deadlineMs = performance.now() + limitMs;
+  let requests = 0;
+  let agreements = 0;
   let refusal: string | null = null;
-  while (performance.now() < end && signal?.aborted !== true) {
+
+  while (performance.now() < deadlineMs && signal?.aborted !== true) {
     const shown = await Promise.all([leader, successor].map(fe => leaderShownBy(fe, options)));
     agreements = shown.every(name => name === successor.row.name) ? agreements + 1 : 0;
     if (agreements === AGREEMENTS) return;
+
     if (agreements === 0 && shown.every(name => name === leader.row.name)) {
       if (requests === MOST_REQUESTS) break;
       requests += 1;
       refusal = await requestTransfer(leader, successor.row.name, options).catch(asRefusal);
     }
+
     await sleep(pauseMs);
   }
+
   const why = refusal ?? `the two FEs did not agree on that within ${limitMs / 1000} s`;
   throw new DeployError({
     code: 'E_LEADER',
@@ -83,8 +88,10 @@ function requestTransfer({ route, row }: Frontend, name: string, options: FeQuer
   return withStreamsToNodePort(route, row.edit_log_port, options, async connect => {
     const stream = await connect();
     await confirmChangeOver(stream);
+
     stream.write(HANDSHAKE);
     if ((await firstByte(stream)) !== 0) return `port ${row.edit_log_port} does not take the request`;
+
     stream.write(`${HEADER}|TMASTER|${name}|${Math.round(options.timeoutMs / 2)}|false\n`);
     const [, , , result, message] = (await text(stream)).trim().split('|');
     // The leader's process may end before it has answered.

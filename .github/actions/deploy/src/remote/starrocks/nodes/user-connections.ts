@@ -15,10 +15,11 @@ const MAX_USERS = 10;
 export async function readUserConnections(sql: SqlConnection, feName: string): Promise<UserConnections[]> {
   const rows = (await sql.query('SHOW PROCESSLIST')).filter(({ ServerName = feName }) => ServerName === feName);
   if (rows.length === 0) throw new Error('its list of connections lacks even that of this program');
+
   const busiest = [...groupBy(rows, row => row['User'] ?? '')].sort(([, a], [, b]) => b.length - a.length);
   const users: UserConnections[] = [];
-  for (const [user, own] of busiest.slice(0, MAX_USERS))
-    users.push({ user, open: own.length, limit: await readLimit(sql, user) });
+  for (const [user, connections] of busiest.slice(0, MAX_USERS))
+    users.push({ user, open: connections.length, limit: await readLimit(sql, user) });
   return users;
 }
 

@@ -44,14 +44,14 @@ export const createUserStatements = ({ user, identifiedClause, isSharedData }: N
  */
 export async function createDeployUser(
   sql: SqlConnection,
-  { password, ...wanted }: Omit<NewUser, 'identifiedClause'> & { readonly password: string },
+  { password, ...newUser }: Omit<NewUser, 'identifiedClause'> & { readonly password: string },
 ): Promise<void> {
   const identifiedClause = `WITH mysql_native_password AS '${passwordHash(password)}'`;
   try {
-    for (const statement of createUserStatements({ ...wanted, identifiedClause })) await sql.query(statement);
+    for (const statement of createUserStatements({ ...newUser, identifiedClause })) await sql.query(statement);
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
-    if (error.kind === 'already-exists') throw otherPasswordError(wanted.user);
+    if (error.kind === 'already-exists') throw otherPasswordError(newUser.user);
     throw error.without([password]);
   }
 }
@@ -63,6 +63,7 @@ export async function createDeployUser(
 export async function checkDeployRights(sql: SqlConnection, user: string): Promise<void> {
   // Test the privilege OPERATE with a statement that needs it; SHOW FRONTENDS works without it.
   await sql.query(LEADER_PROBE_SQL);
+
   // Test the privilege NODE by the only two roles that have it, because every statement that needs it changes
   // something.
   const roles = await sql.query("SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')");

@@ -30,8 +30,9 @@ export function parseGlobalVariables(
   const defaults = new Map(session.map(row => [row['Variable_name'], row]));
   return new Map(
     global.map(({ Variable_name: name = '', Value: value = '' }) => {
-      const founded = VARIABLES_SET_BY_NEW_CLUSTER.get(name);
-      const isDefault = founded === undefined ? isVariableDefault(defaults.get(name) ?? {}, value) : value === founded;
+      const initialValue = VARIABLES_SET_BY_NEW_CLUSTER.get(name);
+      const isDefault =
+        initialValue === undefined ? isVariableDefault(defaults.get(name) ?? {}, value) : value === initialValue;
       return [name.toLowerCase(), { value, isDefault }];
     }),
   );
@@ -47,8 +48,8 @@ export async function readGlobalVariables(
 /** Returns the SET GLOBAL statement for a variable. @param value null to restore the default */
 export function setGlobalStatement(name: string, value: string | null): string {
   const forEmpty = value ? undefined : TEXTS_FOR_EMPTY_DEFAULTS.get(name);
-  const wanted = forEmpty ?? value ?? VARIABLES_SET_BY_NEW_CLUSTER.get(name);
-  return `SET GLOBAL ${sqlName(name)} = ${wanted === undefined ? 'DEFAULT' : sqlLiteral(wanted)}`;
+  const text = forEmpty ?? value ?? VARIABLES_SET_BY_NEW_CLUSTER.get(name);
+  return `SET GLOBAL ${sqlName(name)} = ${text === undefined ? 'DEFAULT' : sqlLiteral(text)}`;
 }
 
 /**
@@ -58,18 +59,22 @@ export function setGlobalStatement(name: string, value: string | null): string {
  */
 export async function setGlobalVariables(sql: SqlConnection, { valuesByName }: SetVariablesStatement): Promise<void> {
   const before = await readGlobalVariables(sql);
-  const unknown = Object.keys(valuesByName).find(name => !before.has(name));
-  if (unknown !== undefined) throw unknownVariableError(unknown, [...before.keys()]);
+  const unknownName = Object.keys(valuesByName).find(name => !before.has(name));
+  if (unknownName !== undefined) throw unknownVariableError(unknownName, [...before.keys()]);
+
   const changed: string[] = [];
   try {
     for (const [name, value] of Object.entries(valuesByName)) {
       await setGlobal(sql, name, value);
       changed.push(name);
     }
+
     const after = await readGlobalVariables(sql);
-    const [name, value] =
-      Object.entries(valuesByName).find(([one, wanted]) => !variableHasValue(one, after.get(one), wanted)) ?? [];
-    if (name !== undefined) throw shownDifferentlyError(name, value ?? 'DEFAULT', after.get(name)?.value ?? '');
+    for (const [name, value] of Object.entries(valuesByName)) {
+      const shown = after.get(name);
+      if (!variableHasValue(name, shown, value))
+        throw shownDifferentlyError(name, value ?? 'DEFAULT', shown?.value ?? '');
+    }
   } catch (error) {
     // Do not roll back after a connection or privilege error: the values may be fine, and the caller decides whether to
     // retry.
@@ -84,6 +89,7 @@ async function setGlobal(sql: SqlConnection, name: string, value: string | null)
     await sql.query(setGlobalStatement(name, value));
   } catch (error) {
     if (!(error instanceof SqlFailure) || isTransientFault(error.kind) || error.kind === 'no-privilege') throw error;
+
     const why = bareStarRocksErrorText(error.message).replace('Getting analyzing error. Detail message: ', '');
     throw variableError(
       `StarRocks refuses ${name} = ${value ?? 'DEFAULT'}: ${why}.`,

@@ -37,38 +37,42 @@ interface AppliedSettings {
 /**
  * Applies settings to a running node, and reads them back there.
  * @param access the FE to ask. An FE's settings need that very FE; a BE's settings can go through any FE.
- * @param given is filled with the changes as they are made
+ * @param applied is filled with the changes as they are made
  * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
  */
 export async function applyLiveSettings(
   access: SettingAccess,
   statement: SetSettingsStatement,
-  patience = LEADER_ELECTION_RETRY_POLICY,
-  given: AppliedSettings = { oldValues: {}, wasSetBySql: false },
+  retryPolicy = LEADER_ELECTION_RETRY_POLICY,
+  applied: AppliedSettings = { oldValues: {}, wasSetBySql: false },
 ): Promise<void> {
   const names = Object.keys(statement.settings);
   // A BE gets its settings by UPDATE.
   const session = statement.service === 'starrocks-fe' ? {} : writingVariables(access.timeoutMs);
-  await withRetries(patience, () =>
+
+  await withRetries(retryPolicy, () =>
     withFeLogin({ ...access, session }, async ({ sql }) => {
-      const way = await settingStatementsFor(sql, statement);
-      let now = await way.read(names);
-      for (const name of differingSettings(now, statement)) {
-        const old = now.get(name);
-        if (old !== undefined && QUOTABLE.test(old)) given.oldValues[name] ??= toConfSyntax(old);
+      const nodeSql = await settingStatementsFor(sql, statement);
+      let current = await nodeSql.read(names);
+      for (const name of differingSettings(current, statement)) {
+        const old = current.get(name);
+        if (old !== undefined && QUOTABLE.test(old)) applied.oldValues[name] ??= toConfSyntax(old);
       }
-      if (access.setOnThisFeOnly !== undefined && differingSettings(now, statement).length > 0) {
+
+      if (access.setOnThisFeOnly !== undefined && differingSettings(current, statement).length > 0) {
         await access.setOnThisFeOnly(statement.settings);
-        now = await way.read(names);
+        current = await nodeSql.read(names);
       }
-      for (const name of differingSettings(now, statement)) {
-        given.wasSetBySql = true;
-        await applySetting(sql, way, name, statement);
+
+      for (const name of differingSettings(current, statement)) {
+        applied.wasSetBySql = true;
+        await applySetting(sql, nodeSql, name, statement);
       }
-      now = await way.read(names);
-      const [name] = differingSettings(now, statement);
+
+      current = await nodeSql.read(names);
+      const [name] = differingSettings(current, statement);
       if (name !== undefined)
-        throw settingRefusedError(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
+        throw settingRefusedError(statement, name, `it still has ${current.get(name) ?? 'no such setting'}`);
     }),
   );
 }
@@ -96,6 +100,7 @@ async function settingStatementsFor(
       statementToSet: (name, value) => `ADMIN SET FRONTEND CONFIG (${quoteSetting(name)} = ${quoteSetting(value)})`,
     };
   }
+
   const rows = [
     ...parseBackendRows(await sql.query('SHOW BACKENDS')),
     ...parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')),
@@ -104,8 +109,8 @@ async function settingStatementsFor(
   return {
     read: async names => {
       const list = names.map(quoteSetting).join(', ');
-      const found = `SELECT NAME, VALUE FROM information_schema.be_configs WHERE BE_ID = ${id} AND NAME IN (${list})`;
-      return valuesOf(await sql.query(found), 'NAME', 'VALUE');
+      const select = `SELECT NAME, VALUE FROM information_schema.be_configs WHERE BE_ID = ${id} AND NAME IN (${list})`;
+      return valuesOf(await sql.query(select), 'NAME', 'VALUE');
     },
     statementToSet: (name, value) =>
       `UPDATE information_schema.be_configs SET VALUE = ${quoteSetting(value)} WHERE NAME = ${quoteSetting(name)} AND BE_ID = ${id}`,
@@ -123,12 +128,12 @@ const differingSettings = (values: SettingMap, { settings }: SetSettingsStatemen
 
 async function applySetting(
   sql: SqlConnection,
-  way: SettingStatements,
+  nodeSql: SettingStatements,
   name: string,
   statement: SetSettingsStatement,
 ): Promise<void> {
   try {
-    await sql.query(way.statementToSet(name, statement.settings[name] ?? ''));
+    await sql.query(nodeSql.statementToSet(name, statement.settings[name] ?? ''));
   } catch (error) {
     // Ignore a partial failure: another FE is down, but all running FEs have the value. It is read back afterwards.
     if (error instanceof SqlFailure && error.kind === 'partly') return;
@@ -180,15 +185,16 @@ const ANSWER_BYTES = 64 * 1024;
  * @throws SqlFailure if the FE does not answer in time
  */
 export async function applySettingsToOneFe(
-  ask: MachineRoute,
+  route: MachineRoute,
   values: Readonly<Record<string, string>>,
   { http_port: port, ...options }: NodeQueryOptions & { readonly http_port: number },
 ): Promise<void> {
   if (options.user !== ROOT_USER) return;
+
   const path = `/api/_set_config?${new URLSearchParams(values)}`;
-  const place = { host: ask.address, port, path, auth: `${ROOT_USER}:${options.password ?? ''}` };
+  const place = { host: route.address, port, path, auth: `${ROOT_USER}:${options.password ?? ''}` };
   try {
-    await withStreamsToNodePort(ask, port, options, async connect => {
+    await withStreamsToNodePort(route, port, options, async connect => {
       const stream = await connect();
       await confirmChangeOver(stream);
       return httpGet(stream, place, ANSWER_BYTES);
@@ -224,23 +230,27 @@ export async function applySettingsWithRollback(
   statement: SetSettingsStatement,
   trial: SettingsRollbackOptions,
 ): Promise<void> {
-  const first = await trial.readHealth();
-  const given: AppliedSettings = { oldValues: {}, wasSetBySql: false };
-  const isGiven = await applyOnce(statement, trial, given);
-  let harm = await watchForHarm(first, trial);
-  if (harm === null && !isGiven) {
-    await applyLiveSettings(trial.access, statement, LEADER_ELECTION_RETRY_POLICY, given);
-    harm = await watchForHarm(first, trial);
+  const healthBefore = await trial.readHealth();
+  const applied: AppliedSettings = { oldValues: {}, wasSetBySql: false };
+
+  const wasApplied = await applyOnce(statement, trial, applied);
+  let harm = await watchForHarm(healthBefore, trial);
+  if (harm === null && !wasApplied) {
+    await applyLiveSettings(trial.access, statement, LEADER_ELECTION_RETRY_POLICY, applied);
+    harm = await watchForHarm(healthBefore, trial);
   }
   if (harm === null) return;
+
   trial.onProgress?.(`it ${harm}, and gets the old values back`);
-  const back = { ...statement, settings: valuesToRestore(statement, given) };
+  const rollback = { ...statement, settings: valuesToRestore(statement, applied) };
   // If the FE had a value already, a killed run has sent it, perhaps to all FEs.
-  if (given.wasSetBySql || Object.keys(back.settings).some(name => given.oldValues[name] === undefined))
-    await Promise.all(trial.otherFes.map(access => nullOnDeployError(applyLiveSettings(access, back, NO_RETRY))));
-  const isWell = await restoreOldValues(back, trial);
-  const kept = Object.keys(statement.settings).filter(name => back.settings[name] === undefined);
-  throw harmError(statement, harm, { hasRecovered: isWell, unrevertedSettingNames: kept });
+  const hadValueAlready = Object.keys(rollback.settings).some(name => applied.oldValues[name] === undefined);
+  if (applied.wasSetBySql || hadValueAlready)
+    await Promise.all(trial.otherFes.map(access => nullOnDeployError(applyLiveSettings(access, rollback, NO_RETRY))));
+
+  const hasRecovered = await restoreOldValues(rollback, trial);
+  const unrevertedSettingNames = Object.keys(statement.settings).filter(name => rollback.settings[name] === undefined);
+  throw harmError(statement, harm, { hasRecovered, unrevertedSettingNames });
 }
 
 /**
@@ -262,10 +272,10 @@ function valuesToRestore(
 async function applyOnce(
   statement: SetSettingsStatement,
   { access }: SettingsRollbackOptions,
-  given: AppliedSettings,
+  applied: AppliedSettings,
 ): Promise<boolean> {
   try {
-    await applyLiveSettings(access, statement, NO_RETRY, given);
+    await applyLiveSettings(access, statement, NO_RETRY, applied);
     return true;
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code === 'E_SETTING_VALUE') throw error;
@@ -275,70 +285,76 @@ async function applyOnce(
 
 /** Polls the node until the time limit. The timer does not keep a cancelled run alive. */
 async function* pollHealth({ readHealth, watchPolicy }: SettingsRollbackOptions): AsyncGenerator<NodeHealth> {
-  const end = performance.now() + watchPolicy.limitMs;
+  const deadlineMs = performance.now() + watchPolicy.limitMs;
   do {
     yield await readHealth();
     await sleep(watchPolicy.pauseMs, undefined, { ref: false });
-  } while (performance.now() < end);
+  } while (performance.now() < deadlineMs);
 }
 
 /**
  * Watches a node after a change of settings. Returns what went wrong, as a phrase such as `stopped answering`; null if
  * the node has stayed healthy.
  */
-async function watchForHarm(first: NodeHealth, trial: SettingsRollbackOptions): Promise<string | null> {
-  const heard = new Set<string | null>();
-  let started = first.row && reportedStartTime(first.row);
+async function watchForHarm(before: NodeHealth, trial: SettingsRollbackOptions): Promise<string | null> {
+  const heartbeats = new Set<string | null>();
+  let startTime = before.row && reportedStartTime(before.row);
+
   for await (const { row, answersRequests } of pollHealth(trial)) {
     if (answersRequests === false) return 'stopped answering';
     if (row === null) continue;
     if (!row.alive) return 'missed its heartbeats';
-    started ??= reportedStartTime(row);
-    if (reportedStartTime(row) !== started) return 'crashed and restarted';
+
+    startTime ??= reportedStartTime(row);
+    if (reportedStartTime(row) !== startTime) return 'crashed and restarted';
     if (answersRequests !== true) continue;
+
     // Do not count the first heartbeat that is seen, because it may date from before the settings changed.
-    if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
-    trial.onProgress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
+    if (heartbeats.add(row.last_heartbeat).size > HEARTBEATS) return null;
+    trial.onProgress?.(`well for ${heartbeats.size - 1} of ${HEARTBEATS} heartbeats`);
   }
+
   return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.watchPolicy.limitMs / 1000} s (\`timeouts.fe_ready\` or \`be_ready\`)`;
 }
 
 /** Gives a node its old settings back as soon as it responds, and returns whether it is healthy again. */
-async function restoreOldValues(back: SetSettingsStatement, trial: SettingsRollbackOptions): Promise<boolean> {
-  const heard = new Set<string | null>();
+async function restoreOldValues(rollback: SetSettingsStatement, trial: SettingsRollbackOptions): Promise<boolean> {
+  const heartbeats = new Set<string | null>();
   let hasOldValues = false;
+
   for await (const { row, answersRequests } of pollHealth(trial)) {
     if (answersRequests !== true) continue;
-    hasOldValues ||= (await nullOnDeployError(applyLiveSettings(trial.access, back, NO_RETRY))) !== null;
+    hasOldValues ||= (await nullOnDeployError(applyLiveSettings(trial.access, rollback, NO_RETRY))) !== null;
     // Wait for a new heartbeat, because the leader shows a node as alive for some time after it has died.
-    if (hasOldValues && row?.alive === true && heard.add(row.last_heartbeat).size > 1) return true;
+    if (hasOldValues && row?.alive === true && heartbeats.add(row.last_heartbeat).size > 1) return true;
   }
   return false;
 }
 
-/** @param after.kept names of the settings whose old value is not known, so that they were not set back */
+interface RollbackResult {
+  readonly hasRecovered: boolean;
+  /** The settings whose old value is not known, so that they were not set back. */
+  readonly unrevertedSettingNames: readonly string[];
+}
+
 function harmError(
   { service, node, settings }: SetSettingsStatement,
   harm: string,
-  {
-    hasRecovered,
-    unrevertedSettingNames,
-  }: { readonly hasRecovered: boolean; readonly unrevertedSettingNames: readonly string[] },
+  { hasRecovered, unrevertedSettingNames }: RollbackResult,
 ): DeployError {
   const values = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
-  const works =
-    unrevertedSettingNames.length === 0
-      ? 'It works with its old settings again'
-      : `It works again, but this run could not set ${joinWithAnd(unrevertedSettingNames)} back`;
-  const now = hasRecovered ? works : 'It has not recovered yet';
+  const isReverted = unrevertedSettingNames.length === 0;
+  const works = isReverted
+    ? 'It works with its old settings again'
+    : `It works again, but this run could not set ${joinWithAnd(unrevertedSettingNames)} back`;
+  const state = hasRecovered ? works : 'It has not recovered yet';
   const restart =
-    hasRecovered && unrevertedSettingNames.length === 0
-      ? ''
-      : ' Then restart the node if it still fails: its conf file has the old settings.';
+    hasRecovered && isReverted ? '' : ' Then restart the node if it still fails: its conf file has the old settings.';
+
   return new DeployError({
     code: 'E_SETTING_HARMS',
     host: node.host,
-    message: `${service} on ${node.host} ${harm} after it got ${values.join(', ')}. ${now}, and no conf file was changed.`,
+    message: `${service} on ${node.host} ${harm} after it got ${values.join(', ')}. ${state}, and no conf file was changed.`,
     hint: `Take that change out of cluster.yaml, or deploy again if the node's log shows another cause.${restart}`,
   });
 }

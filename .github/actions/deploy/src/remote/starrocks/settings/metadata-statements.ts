@@ -27,7 +27,7 @@ export interface VolumeAndVariablesToRead extends Pick<FeConnectionSettings, 'vo
 /** How one kind of SQL-managed state is read, checked and set. planner/world/by-sql/reconcilers.ts lists the kinds. */
 interface StatementHandler<S> {
   /** Reads the current state from StarRocks. Absent if the login, SHOW FRONTENDS or SHOW BACKENDS already shows it. */
-  read?(session: FeLoginResult, wanted: VolumeAndVariablesToRead): Promise<Partial<ClusterStatusRows>>;
+  read?(session: FeLoginResult, toRead: VolumeAndVariablesToRead): Promise<Partial<ClusterStatusRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
   isDone(session: FeLoginResult, access: FeConnectionSettings, statement: S): boolean | Promise<boolean>;
   send(sql: SqlConnection, access: FeConnectionSettings, statement: S): Promise<unknown>;
@@ -47,6 +47,7 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
     read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readStorageVolume(sql, volume) }),
     async isDone({ sql }, { volume }) {
       if (volume === undefined) return true;
+
       const row = await readStorageVolume(sql, volume);
       if (row !== null && row.location !== volume.location)
         throw sqlConflictError(`the storage volume ${row.name} is at ${row.location}`);
@@ -56,7 +57,7 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
   },
   setLocation: {
     async isDone({ sql }, _, statement) {
-      const row = parseBackendRows(await sql.query('SHOW BACKENDS')).find(one => isBackendAt(one, statement));
+      const row = parseBackendRows(await sql.query('SHOW BACKENDS')).find(backend => isBackendAt(backend, statement));
       if (row === undefined)
         throw sqlConflictError(`the BE ${hostPort(statement.host, statement.port)} is not registered`);
       return row.location === statement.location;
@@ -66,13 +67,13 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
   setVariables: {
     async read({ sql }, { variableNames: names = [] }) {
       if (names.length === 0) return {};
-      return {
-        variables: Object.fromEntries([...(await readGlobalVariables(sql))].filter(([name]) => names.includes(name))),
-      };
+
+      const variables = [...(await readGlobalVariables(sql))];
+      return { variables: Object.fromEntries(variables.filter(([name]) => names.includes(name))) };
     },
     async isDone({ sql }, _, { valuesByName }) {
-      const found = await readGlobalVariables(sql);
-      return Object.entries(valuesByName).every(([name, value]) => variableHasValue(name, found.get(name), value));
+      const variables = await readGlobalVariables(sql);
+      return Object.entries(valuesByName).every(([name, value]) => variableHasValue(name, variables.get(name), value));
     },
     send: (sql, _, statement) => setGlobalVariables(sql, statement),
   },
@@ -87,15 +88,15 @@ export const metadataStatementHandlerFor = ({ kind }: StoredStatement): Statemen
 /** Reads the state that is managed by SQL, such as global variables. Leaves out any part whose query fails. */
 export async function readVolumeAndGlobalVariables(
   session: FeLoginResult,
-  wanted: VolumeAndVariablesToRead,
+  toRead: VolumeAndVariablesToRead,
 ): Promise<Partial<ClusterStatusRows>> {
-  const found = {};
-  for (const side of Object.values(HANDLERS)) {
+  const state = {};
+  for (const handler of Object.values(HANDLERS)) {
     try {
-      Object.assign(found, await side.read?.(session, wanted));
+      Object.assign(state, await handler.read?.(session, toRead));
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
     }
   }
-  return found;
+  return state;
 }

@@ -7,7 +7,7 @@ import {
 } from '../../../planner/world/releases/upgrade-overrides.ts';
 import type { RunningSetting } from '../../../planner/world/settings/conf-sources.ts';
 import type { SqlConnection } from '../session/client.ts';
-import { UNSUPPORTED_RELEASE_HINT } from '../session/rows.ts';
+import { type SqlRow, UNSUPPORTED_RELEASE_HINT } from '../session/rows.ts';
 import { formerNamesOfFeSetting, SHOW_FE_SETTINGS } from '../survey-statements.ts';
 
 /** Reads all settings of an FE. Only the FE that is asked answers, with its own values. */
@@ -47,24 +47,17 @@ export async function readMutableBeSettings(
   sql: SqlConnection,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, readonly RunningSetting[]>> {
-  const rows = await sql.query(
-    mutableBeSettingsStatement(names.map(name => (name === RENAMED_BE_SETTING.was ? RENAMED_BE_SETTING.name : name))),
-  );
-  const byId = groupBy(
-    rows.filter(row => row['NAME'] !== RENAMED_BE_SETTING.was),
-    row => row['BE_ID'] ?? '',
-  );
-  return new Map(
-    [...byId].map(([id, own]) => [
-      id,
-      own.map(({ NAME: name = '', VALUE: value = '', DEFAULT: byDefault = '' }) => ({
-        name,
-        aliases: name === RENAMED_BE_SETTING.name ? [RENAMED_BE_SETTING.was] : [],
-        value,
-        defaultValue: byDefault,
-      })),
-    ]),
-  );
+  const currentNames = names.map(name => (name === RENAMED_BE_SETTING.was ? RENAMED_BE_SETTING.name : name));
+  const rows = await sql.query(mutableBeSettingsStatement(currentNames));
+
+  const currentRows = rows.filter(row => row['NAME'] !== RENAMED_BE_SETTING.was);
+  const rowsById = groupBy(currentRows, row => row['BE_ID'] ?? '');
+  return new Map([...rowsById].map(([id, backendRows]) => [id, backendRows.map(parseBeSetting)]));
+}
+
+function parseBeSetting({ NAME: name = '', VALUE: value = '', DEFAULT: defaultValue = '' }: SqlRow): RunningSetting {
+  const aliases = name === RENAMED_BE_SETTING.name ? [RENAMED_BE_SETTING.was] : [];
+  return { name, aliases, value, defaultValue };
 }
 
 /** Reads these settings of all BEs that run, and returns each value with its name. */
@@ -93,7 +86,7 @@ export async function readReleaseChangeSettings(
 }
 
 function upgradeSettingsIn(values: ReadonlyMap<string, string>): SettingsOverriddenForUpgrade {
-  const found = UPGRADE_SETTING_NAMES.map(key => {
+  const entries = UPGRADE_SETTING_NAMES.map(key => {
     const value = values.get(key);
     if (value === undefined) {
       throw new DeployError({
@@ -104,7 +97,7 @@ function upgradeSettingsIn(values: ReadonlyMap<string, string>): SettingsOverrid
     }
     return [key, value] as const;
   });
-  return Object.fromEntries(found) as SettingsOverriddenForUpgrade;
+  return Object.fromEntries(entries) as SettingsOverriddenForUpgrade;
 }
 
 /** Reads whether this FE, as the leader, writes each image itself; null if its release lacks that setting. */
@@ -122,8 +115,11 @@ export async function readFeSettingsLike(
   ...patterns: readonly string[]
 ): Promise<Map<string, string>> {
   const values = new Map<string, string>();
-  for (const pattern of patterns)
-    for (const { Key: key, Value: value } of await sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE '${pattern}'`))
+  for (const pattern of patterns) {
+    const rows = await sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE '${pattern}'`);
+    for (const { Key: key, Value: value } of rows) {
       if (key !== undefined && value !== undefined) values.set(key, value);
+    }
+  }
   return values;
 }
