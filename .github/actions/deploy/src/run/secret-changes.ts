@@ -59,7 +59,7 @@ async function readNodeSecrets({ hosts }: ClusterJson, machines: ClusterMachines
 }
 
 function compareBucketKeys({ desired, service_secrets = {} }: RunOptions, { cluster }: World): SecretChanges {
-  const variables = bucketKeyVariables(desired.cluster);
+  const variables = bucketKeyVariables(desired.cluster.shared_data?.secrets);
   const volume = cluster.known ? cluster.value.volume : undefined;
   const isCompared = volume !== undefined && variables.every(name => name in service_secrets);
 

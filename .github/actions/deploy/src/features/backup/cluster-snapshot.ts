@@ -1,4 +1,8 @@
-import { adviceForOutdatedSecrets, describeOutdatedSecrets } from '../../planner/world/settings/outdated-secrets.ts';
+import {
+  adviceForOutdatedSecrets,
+  bucketKeyVariables,
+  describeOutdatedSecrets,
+} from '../../planner/world/settings/outdated-secrets.ts';
 import type { VolumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
@@ -75,7 +79,7 @@ const SNAPSHOT_LIMITS_NOTE =
 /** Reports what the run does with its keys. @returns the last clause of the headline */
 async function reportKeys(run: BackupOrRestoreRun, settings: VolumeSettings): Promise<string> {
   const keys = await compareSnapshotKeys(run.access.sql, settings);
-  const variables = [...new Set(Object.values(settings.variables ?? {}))];
+  const variables = bucketKeyVariables(settings.variables);
 
   if (keys === 'outdated') {
     const message = `${describeOutdatedSecrets(variables)} ${adviceForOutdatedSecrets('backup').hint}`;

@@ -1,11 +1,11 @@
 /** A secret is outdated if an earlier run has replaced the value that this run finds in its environment. */
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, byHand, command, type RemedyPlace, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import type { StorageVolume } from '../nodes/status-rows.ts';
 
-export const bucketKeyVariables = ({ shared_data }: ClusterJson): string[] => [
-  ...new Set(Object.values(shared_data?.secrets ?? {})),
+/** Returns each environment variable that holds a key of a bucket once, from that bucket's `secrets` in cluster.yaml. */
+export const bucketKeyVariables = (variablesByProperty: Readonly<Record<string, string>> = {}): string[] => [
+  ...new Set(Object.values(variablesByProperty)),
 ];
 
 /** New properties wait for current keys, because no run can test them with the keys that the volume keeps. */
