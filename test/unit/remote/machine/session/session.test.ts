@@ -435,6 +435,23 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       ]);
     });
 
+    it('creates a lost container from the files in place, starts none, and replaces none', async () => {
+      const m = machine(shell);
+      const be = m.host.be.map(one => ({ ...one, memory_nodes: '1' }));
+      const s = await locked(m, { ...m.host, be });
+      const lost = { kind: 'recreate', host: at, image: 'old', digest: BE_DIGEST } as const;
+      m.container('starrocks-fe', FE_DIGEST);
+      m.set('next', BE_DIGEST);
+
+      await s.run({ ...lost, service: 'starrocks-fe' });
+      await s.run({ ...lost, service: 'starrocks-be' });
+
+      expect(m.changes).toEqual([
+        `compose|--project-directory|${m.deploy}|up|--no-start|--no-deps|--pull|never|starrocks-be|`,
+        'update|--cpuset-mems|1|starrocks-be|',
+      ]);
+    });
+
     const ownPaths = (m: Machine, below: string): string[] =>
       (m.read('state/own-paths') ?? '').split('\n').flatMap(line => line.split(`${m.deploy}/${below}`)[1] ?? []);
 
