@@ -195,7 +195,9 @@ describeInLab('the other accounts of a machine', () => {
       expect(problemsOf(await cluster.run('deploy'))).toEqual([]);
 
       const readable = (await readableFiles()).join('\n');
-      for (const file of [/^\/disk\/meta\/bdb\//m, /^\/disk\/be\/meta\//m, /fe\.audit\.log/, /data\/be\/storage\//])
+      // The stand-in writes no file with the metadata of tablets.
+      const storageFile = isReal ? /^\/disk\/be\/meta\//m : /^\/disk\/be\/cluster_id$/m;
+      for (const file of [/^\/disk\/meta\/bdb\//m, storageFile, /fe\.audit\.log/, /data\/be\/storage\//])
         expect(readable).toMatch(file);
       expect(await doctorSays()).toEqual(['warn', 'warn']);
     });
