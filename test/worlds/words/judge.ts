@@ -130,6 +130,10 @@ function isTrue(claim: Claim, truth: Truth): boolean {
       return allRun();
     case 'keeps-release':
       return nodes.some(node => node.key === claim.key && !hasDeclaredDefinition(site, node));
+    case 'single-replica':
+      return claim.tables.every(table =>
+        site.tables.some(({ name, replicas }) => `shop.${name}` === table && replicas === 1),
+      );
     case 'no-leader':
       return !isLed(site);
     case 'no-quorum':

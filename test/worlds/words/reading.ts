@@ -41,6 +41,7 @@ type Meaning =
   | { readonly kind: 'begun-by'; readonly actor: string }
   | { readonly kind: 'without-run'; readonly event: 'stopped' | 'restarted'; readonly key: string }
   | { readonly kind: 'keeps-release'; readonly key: string }
+  | { readonly kind: 'single-replica'; readonly tables: readonly string[] }
   | { readonly kind: 'unreadable' };
 
 /** `run` also claims that the others do not. `answer` and `down` say nothing of the others. */
@@ -200,6 +201,10 @@ const OPENING: readonly Rule[] = [
   rule(
     `(?<service>starrocks-[\\w-]+) on (?<host>${HOST}) keeps release [\\d.]+, because the change to .*`,
     ({ host, service }) => [{ kind: 'keeps-release', key: `${host}/${service}` }],
+  ),
+  rule(
+    `Restarting starrocks-[\\w-]+ on ${HOST} causes an outage of tables with one replica: ${TABLES}`,
+    ({ tables }) => [{ kind: 'single-replica', tables: tables?.match(/\w+\.\w+/g) ?? [] }],
   ),
   // The rest says what a command has done or would do, or only points at the lines below.
   rule(`${CLUSTER}: it is not known whether an FE leads`),
