@@ -177,6 +177,26 @@ test('without a leader, the survey returns the nodes that the queried FE knows',
   expect(fe.statements).not.toContain('SET forward_to_leader = true');
 });
 
+test("a leader that is slow right after the death of a follower's machine is asked again", async () => {
+  const answerInTime = fe.answer;
+  fe.answer = sql => {
+    if (sql === "SHOW PROC '/frontends'") return answerInTime('SHOW FRONTENDS');
+    const hasGivenUp = fe.statements.includes("SHOW PROC '/frontends'");
+    return sql === 'SHOW FRONTENDS' && !hasGivenUp ? 'hang' : answerInTime(sql);
+  };
+
+  expect((await survey({ statementMs: 400 })).has_leader).toBe(true);
+  await expect.poll(() => fe.open()).toBe(0);
+});
+
+test('an FE gets four time limits for its search for a leader', async () => {
+  answer('SHOW FRONTENDS', []);
+  answer("SHOW PROC '/frontends'", 'hang');
+  await expect(survey({ statementMs: 400 })).rejects.toMatchObject({
+    problem: { code: 'E_NO_MEMBERS', message: expect.stringContaining('within 1.6 s') },
+  });
+});
+
 test('a user without privileges gets an error instead of an empty cluster', async () => {
   const denied = { error: 'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM' };
   answer('SHOW', denied);

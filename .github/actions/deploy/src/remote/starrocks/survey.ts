@@ -5,6 +5,7 @@ import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
 import { compareReleases, FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
+import { leaderRow } from '../../planner/world/nodes/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import { releaseInVersion } from '../../planner/world/releases/image-releases.ts';
@@ -16,7 +17,7 @@ import { type BlacklistKind, readBlacklist } from './nodes/blacklist.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { surveyTableReplication } from './replicas/table-replicas.ts';
 import { connectSql, type SqlConnection, type SqlCredentials } from './session/client.ts';
-import { parseMembersInUtc, type SqlRow, sessionHasRole } from './session/rows.ts';
+import { parseFrontendRows, parseMembersInUtc, type SqlRow, sessionHasRole } from './session/rows.ts';
 import { ANSWERED_BY_LEADER, withOwnVariables } from './session/session-variables.ts';
 import { bareStarRocksErrorText, classifySqlError, SqlFailure } from './session/sql-failure.ts';
 import { SqlSession } from './session/sql-session.ts';
@@ -79,7 +80,7 @@ export async function surveyCluster(
 
   try {
     await reader.connect();
-    const { has_leader, frontends, backends, compute_nodes } = await readMembers(reader);
+    const { has_leader, frontends, backends, compute_nodes } = await readMembers(reader, scope);
     // Forward later statements to the leader. Otherwise this FE answers SHOW PROC itself, and a follower may lag.
     if (has_leader) await reader.set(FORWARD_TO_LEADER);
 
@@ -141,10 +142,11 @@ export async function readClusterMembersFromFe(
   access: FeAddressAndCredentials,
   limits: SurveyLimits = SURVEY_LIMITS,
 ): Promise<Members> {
-  const reader = readerOf(access, limits, performance.now() + limits.totalMs);
+  const deadlineMs = performance.now() + limits.totalMs;
+  const reader = readerOf(access, limits, deadlineMs);
   try {
     await reader.connect();
-    return await readMembers(reader);
+    return await readMembers(reader, { access, limits, deadlineMs });
   } finally {
     reader.close();
   }
@@ -156,22 +158,41 @@ type Members = Pick<ClusterSurvey, 'has_leader' | 'frontends' | 'backends' | 'co
  * Reads the cluster's members. Without a leader, SHOW FRONTENDS hangs or fails, so this falls back to SHOW PROC, which
  * lists the members that the FE remembers.
  */
-async function readMembers(reader: SurveyReader): Promise<Members> {
-  const shown = await reader.ask('SHOW FRONTENDS');
-  const led = shown.known && shown.value.length > 0;
-  const rows = async (name: string, path: string) =>
-    requireRows(await reader.ask(led ? `SHOW ${name}` : `SHOW PROC '/${path}'`), shown);
-  const fes = led ? shown.value : await rows('FRONTENDS', 'frontends');
-  const bes = await rows('BACKENDS', 'backends');
-  const cns = await rows('COMPUTE NODES', 'compute_nodes');
-  return { has_leader: led, ...parseMembersInUtc(fes, bes, cns, Date.now()) };
+async function readMembers(reader: SurveyReader, scope: SurveyScope): Promise<Members> {
+  const { has_leader, rows: frontends } = await readFrontendRows(reader, scope);
+  const backends = await reader.ask(has_leader ? 'SHOW BACKENDS' : "SHOW PROC '/backends'");
+  const computeNodes = await reader.ask(has_leader ? 'SHOW COMPUTE NODES' : "SHOW PROC '/compute_nodes'");
+  return { has_leader, ...parseMembersInUtc(frontends, requireRows(backends), requireRows(computeNodes), Date.now()) };
 }
 
-function requireRows(answer: KnownOrUnknown<SqlRow[]>, first: KnownOrUnknown<SqlRow[]>): SqlRow[] {
+/**
+ * For either statement, an FE asks each FE that it takes for alive about the leader, up to four times in a row
+ * (FrontendsProcNode.java). Right after a machine has died, each time lasts until that connection fails.
+ */
+const LEADER_SEARCHES = 4;
+
+async function readFrontendRows(
+  reader: SurveyReader,
+  { access, limits, deadlineMs }: SurveyScope,
+): Promise<{ readonly has_leader: boolean; readonly rows: SqlRow[] }> {
+  const shown = await reader.ask('SHOW FRONTENDS');
+  if (shown.known && shown.value.length > 0) return { has_leader: true, rows: shown.value };
+
+  const patientLimits = { ...limits, statementMs: LEADER_SEARCHES * limits.statementMs };
+  const patientReader = readerOf(access, patientLimits, deadlineMs);
+  const remembered = await patientReader.ask("SHOW PROC '/frontends'").finally(() => patientReader.close());
+  const rows = requireRows(remembered.known || shown.known ? remembered : shown);
+
+  // A leader that was only slow has given up on the dead FE by now.
+  const again = leaderRow(parseFrontendRows(rows)) === undefined ? shown : await reader.ask('SHOW FRONTENDS');
+  return again.known && again.value.length > 0 ? { has_leader: true, rows: again.value } : { has_leader: false, rows };
+}
+
+function requireRows(answer: KnownOrUnknown<SqlRow[]>): SqlRow[] {
   if (answer.known) return answer.value;
   throw new DeployError({
     code: 'E_NO_MEMBERS',
-    message: `The FE does not name the members of its cluster: ${first.known ? answer.reason : first.reason}.`,
+    message: `The FE does not name the members of its cluster: ${answer.reason}.`,
     hint: 'Log in as root, or as a user with cluster_admin and OPERATE ON SYSTEM. If no FE leads, start the FEs that are down.',
   });
 }
