@@ -201,8 +201,8 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
     expect((await outputIn(cluster.project, ['diagnose'])).stdout).not.toContain('The upgrade to');
   });
 
-  it('`look` has named the dead machine or an error, whether or not the leader had missed it', () => {
-    expect(lookAtDeath).toMatch(new RegExp(`the BE on ${cluster.host(2).address}|^E_`));
+  it('`look` has named the dead machine, whether or not the leader had missed it', () => {
+    expect(lookAtDeath).toContain(`the BE on ${cluster.host(2).address}`);
   });
 
   epilogue(() => cluster);
