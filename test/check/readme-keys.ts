@@ -34,6 +34,9 @@ export const READMES = [
   'test/README.md',
 ];
 
+/** The pages that GitHub offers to contributors. */
+export const COMMUNITY_PAGES = ['.github/CONTRIBUTING.md', '.github/SECURITY.md'];
+
 /** The pages that test/README.md is the index of. */
 export const testPages = (): string[] => readdirSync('test/docs').map(name => `test/docs/${name}`);
 
@@ -43,7 +46,10 @@ const sourcePages = (): string[] => readdirSync(SOURCE_DOCS).map(name => `${SOUR
 /** Returns all documentation pages by their paths. */
 export const pageTexts = (): ReadonlyMap<string, string> =>
   new Map(
-    [...READMES, ...manualPages(), ...testPages(), ...sourcePages()].map(path => [path, readFileSync(path, 'utf8')]),
+    [...READMES, ...COMMUNITY_PAGES, ...manualPages(), ...testPages(), ...sourcePages()].map(path => [
+      path,
+      readFileSync(path, 'utf8'),
+    ]),
   );
 
 /** Returns the pages that are written whole, by their paths. */

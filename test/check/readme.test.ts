@@ -62,6 +62,11 @@ it('README.md has the commands to try and to test it on its first screen', () =>
   expect(lines.slice(0, 24).join('\n')).toMatch(/^npm ci && npm start\nnpm ci && npm test$/m);
 });
 
+it('README.md says what is not tested right after the commands to install, try and test it', () => {
+  const firstScreen = texts.get('README.md')?.split('\n').slice(0, 24).join('\n');
+  expect(firstScreen).toMatch(/^npm install .*^npm ci && npm test\n```\n\n\*\*It has not yet run on /ms);
+});
+
 it('the picture in README.md shows what the program writes today: draw it anew with `npm run docs`', () => {
   expect(texts.get('README.md')).toContain(`](${FRONT_PICTURE})`);
   expect(drawnHtml()).toBe(frontPictureHtml());

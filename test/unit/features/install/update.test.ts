@@ -1,6 +1,6 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -76,6 +76,17 @@ function installed(args: readonly string[], env: Readonly<Record<string, string>
 }
 
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
+
+it("neither init nor update copies this project's guide, security policy or issue forms", async () => {
+  const projectFiles = ['.github/CONTRIBUTING.md', '.github/SECURITY.md', '.github/ISSUE_TEMPLATE'];
+  const presentIn = (root: string): string[] => projectFiles.filter(path => existsSync(join(root, path)));
+  expect(presentIn('.')).toEqual(projectFiles);
+  expect(presentIn(repository)).toEqual([]);
+
+  const { code, said } = await installed(['update', newer]);
+  expect(code, said).toBe(0);
+  expect(presentIn(repository)).toEqual([]);
+});
 
 describe('update in a terminal', () => {
   it('installs the new program, recompiles, and says that a deploy restarts no node', async () => {
