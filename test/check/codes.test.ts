@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { CODES, codeGroups } from './code-pages.ts';
+import { CODES, codeGroups, codesOf } from './code-pages.ts';
 import { pageTexts } from './readme-keys.ts';
 import { sourcesWithoutComments } from './sources.ts';
 
 const CODE = /\b[DENW]_[A-Z0-9_]*[A-Z0-9]\b/g;
 
 const entries = [...codeGroups().values()].flatMap(({ codes }) => Object.entries(codes));
-const explained = entries.map(([name]) => name);
+const explained = entries.flatMap(([name, entry]) => codesOf(name, entry));
 const used = new Set([...sourcesWithoutComments().values()].flatMap(text => text.match(CODE) ?? []));
 
 describe(CODES, () => {

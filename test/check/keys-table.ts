@@ -48,13 +48,57 @@ const ABOUT_EFFECTS =
 /** For a mapping that only holds other keys. */
 const SEE_BELOW = 'see below';
 
+/**
+ * The sections of the manual that explain a key in full. Such a key's row has only the first sentence of its description,
+ * and no note on a later change. An editor still shows all of it, because it has no manual to link to.
+ */
+const EXPLAINED_IN: Readonly<Record<string, string>> = {
+  'starrocks.user': '[deploy user](passwords.md#a-deploy-user)',
+  master_host: '[bootstrap](cluster-yaml.md#the-bootstrap-fe)',
+  hosts: '[hosts](cluster-yaml.md#hosts-that-differ)',
+  defaults: '[hosts](cluster-yaml.md#hosts-that-differ)',
+  max_unavailable: '[racks](racks.md)',
+  interrupt_jobs: '[running jobs](restarts.md#running-jobs)',
+  restart_window: '[windows](windows.md)',
+  skip_metadata_image: '[bad releases](upgrade.md#if-a-release-is-bad)',
+  accept_warnings: '[health checks](health-checks.md#accept-a-warning)',
+  variables: '[variables](settings.md#global-variables)',
+  'images.over_ssh': '[images](containers.md#machines-without-a-registry-air-gapped)',
+  'timeouts.drain': '[drains](machines.md#drain-a-be-decommission)',
+  'hosts[].maintenance': '[maintenance](machines.md#take-a-machine-down-for-maintenance)',
+  'hosts[].disks_lost': '[lost disks](disks.md#lost-disks)',
+  'hosts[].root_disk': '[new folders](disks.md#new-folders)',
+  'hosts[].deploy_dir': '[disks](disks.md#move-deploy_dir)',
+  'hosts[].be.storage': '[disks](disks.md#add-or-remove-a-be-disk)',
+  'hosts[].be.storage[].path': '[data moves](disks.md#move-data-to-another-disk)',
+  'hosts[].fe_secrets': '[secrets](settings.md#secrets)',
+  'hosts[].run_as': '[users](containers.md#run-starrocks-as-a-non-root-user)',
+  shared_data: '[object storage](object-storage.md)',
+  'shared_data.location': '[object storage](object-storage.md)',
+  'shared_data.secrets': '[bucket keys](object-storage.md#bucket-keys)',
+  'backup.scratch_tables': '[dbt](backup.md#backups-beside-dbt-and-other-jobs)',
+  'backup.every': '[alerts](backup.md#alerts)',
+  'backup.prove': '[alerts](backup.md#alerts)',
+  'backup.keep': '[retention](backup.md#how-many-backups-stay-retention)',
+  clients: '[clients](clients.md)',
+  'clients.address': '[virtual IP](virtual-ip.md)',
+};
+
+function meaningOf(key: SchemaNode, path: string): string {
+  const description = cell(writtenDescription(key.description ?? ''));
+  const link = EXPLAINED_IN[path];
+  return link === undefined ? description : `${description.split(/(?<=[.?]) /)[0]} See ${link}.`;
+}
+
 /** The head of the column begins the sentence. */
-function later({ 'x-edit': written }: SchemaNode): string {
+function later({ 'x-edit': written }: SchemaNode, path: string): string {
   if (written === undefined) return SEE_BELOW;
   const { class: kind, services, redistributesMemory: shares, note } = parseKeyChangeImpact(written);
   const effect = services === null ? EFFECTS[kind] : `${EFFECTS[kind]} ${SERVICES[services]}`;
   const neighbours = services === null ? ', and restarts neighbours' : ' and neighbours';
-  return cell([shares ? `${effect}${neighbours}` : effect, note].filter(Boolean).join('. '));
+  return cell(
+    [shares ? `${effect}${neighbours}` : effect, path in EXPLAINED_IN ? '' : note].filter(Boolean).join('. '),
+  );
 }
 
 /** All places where a key may stand, nested ones as `ssh.user`; a host's long form after `hosts`. */
@@ -62,9 +106,8 @@ function rows(owner: SchemaNode, prefix: string): Row[] {
   return Object.entries(owner.properties ?? {}).flatMap(([name, reference]) => {
     const key = resolveSchemaRef(reference);
     const path = `${prefix}${name}`;
-    const meaning = cell(writtenDescription(key.description ?? ''));
     return [
-      { key: path, value: defaultOrExample(key), meaning, later: later(key) },
+      { key: path, value: defaultOrExample(key), meaning: meaningOf(key, path), later: later(key, path) },
       ...rows(key, `${path}.`),
       ...(key.items === undefined ? [] : rows(resolveSchemaRef(key.items), `${path}[].`)),
     ];

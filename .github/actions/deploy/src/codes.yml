@@ -1,5 +1,6 @@
 # The meaning and the remedy of each code. `npm run docs` writes the pages docs/codes*.md from this file.
 # To add a code, write three lines into the group that fits, and run `npm run docs`. Links are relative to docs/.
+# `also` names a second code with the same meaning and remedy.
 # test/check/codes.test.ts fails for a code without an entry, and for an entry without a code.
 
 plan:
@@ -19,8 +20,9 @@ plan:
       means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
       do: "Put the old port back, or [replace the BE](keys-hosts.md#ports)."
     E_CLONE:
-      means: "A machine has a copy of the data of another machine of the cluster, as a cloned VM has."
-      do: "Run the printed commands on the copy, to [add it as an empty machine](machines.md#add-a-cloned-vm)."
+      means: "A machine has a copy of the data of another machine of the cluster."
+      do: "[Add it as an empty machine](machines.md#add-a-cloned-vm)."
+      also: D_CLONE
     E_COMPUTE_NODES:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
@@ -57,12 +59,15 @@ plan:
     E_MAJORITY_LOST:
       means: "Too few followers are left to elect a leader."
       do: "Start the missing followers. If they are gone for good, [recover the cluster](disaster-recovery.md)."
+      also: D_MAJORITY_LOST
     E_MISPLACED:
       means: "A data folder holds the data of another node, or its own data is on another disk of the machine."
-      do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
+      do: "See [disks that change places](disks.md#disks-that-change-places)."
+      also: D_MISPLACED
     E_OLDER_COPY:
       means: "A data folder holds an outdated copy of the node's data."
       do: "Mount the disk, or see [older copies](disks.md#older-copies)."
+      also: D_OLDER_COPY
     E_ONLY_REPLICA:
       means: "`rejoin` would empty a BE that may hold the only replica of some tablets."
       do: "Start the other BEs."
@@ -90,15 +95,17 @@ plan:
     E_RECOVERING:
       means: "A recovery is unfinished, so the cluster accepts no writes."
       do: "Run `starrocks-ha recover` again."
+      also: D_RECOVERING
     E_RECOVERY_LOSS:
       means: "The recovered metadata and the BEs differ in a way that `recover` cannot repair."
-      do: "Save what you need, then [accept the loss](disaster-recovery.md#the-survivor-had-lagged)."
+      do: "See [the survivor had lagged](disaster-recovery.md#the-survivor-had-lagged)."
     E_REJOIN:
       means: "`rejoin` refuses this node: the node may still work, could not start afterwards, has no container, or is not registered."
       do: "See [rejoin](repair.md#rejoin-a-broken-node)."
     E_RENAMED:
       means: "A node is registered under another name than its address."
       do: "Run the statement that the hint shows."
+      also: D_RENAMED
     E_REPLICAS:
       means: "Without this BE, fewer BEs would be alive than a tablet has replicas."
       do: "Start more BEs first."
@@ -106,16 +113,17 @@ plan:
       means: "You ran `drop` for a node that is still running."
       do: "Stop its process, and run `drop` again."
     E_STORAGE_LOST:
-      means: "A BE's storage had data, and is empty now."
+      means: "A data folder, such as a BE's storage, had data and is empty now."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
+      also: D_DATA_LOST
     E_TABLETS:
       means: "You ran `drop` for a BE that still holds tablets."
-      do: "Run a deploy, which decommissions the BE and then drops it. If the decommission has already begun, the hint says what blocks it."
+      do: "Run a deploy, which [drains the BE](machines.md#drain-a-be-decommission) first."
     E_TABLE_REPLICAS:
       means: "A BE cannot be removed, because too few BEs would remain for the replicas of a table."
       do: "Lower the replicas with the statements that the run prints."
     E_UNCOMPARED:
-      means: "`recover` could not compare the data of this BE with the metadata, so the BE may have other rows."
+      means: "`recover` could not compare this BE with the metadata."
       do: "See [disaster recovery](disaster-recovery.md#every-be-is-compared)."
     E_UNDECLARED:
       means: "A machine has a container of the cluster that `cluster.yaml` has never named."
@@ -160,10 +168,12 @@ machines:
       do: "Write an address that no machine has."
     E_BLOCKED:
       means: "A firewall or a missing route blocks connections between the nodes."
-      do: "Open the ports, or run `starrocks-ha doctor --fix`."
+      do: "Open the ports that `generated/README.md` lists, or run `starrocks-ha doctor --fix`."
+      also: D_BLOCKED
     E_CLOCK:
       means: "The clocks of two machines differ. FEs refuse each other beyond 5 s."
       do: "Start an NTP client, and set the clock."
+      also: D_CLOCK
     E_COMMAND:
       means: "The `reboot --before` command has failed, so the machine did not reboot."
       do: "Fix the cause, and run `reboot` again."
@@ -219,14 +229,15 @@ machines:
       means: "A machine lacks a file that `fe_files` or `be_files` names."
       do: "[Put the file there](catalogs.md), or correct its path in `cluster.yaml`."
     E_NOT_MOUNTED:
-      means: "No disk is mounted at a new folder, although `/etc/fstab` lists a disk there, or most other machines have one."
-      do: "Mount the disk. If the folder is meant to be on the root disk, set `root_disk: true` on that host."
+      means: "No disk is mounted at a new folder."
+      do: "Mount the disk, or see [new folders](disks.md#new-folders)."
     E_NOT_ROOT:
-      means: "The SSH user is not root. The group docker is not enough, because containers write as root."
-      do: "Log in as root, or set `ssh.sudo`."
+      means: "The SSH user is not root."
+      do: "Log in as root, or set [`ssh.sudo`](keys-hosts.md#ssh)."
     E_NO_AVX2:
       means: "The processor has no AVX2, which a BE needs."
       do: "Give the virtual machine the processor type \"host\", or move the BE."
+      also: D_NO_AVX2
     E_NO_FREE_PORT:
       means: "`starrocks-ha ports` found no free port."
       do: "Choose the ports yourself."
@@ -239,12 +250,15 @@ machines:
     E_OTHER_CLUSTER:
       means: "The machine belongs to another cluster of this program."
       do: "Correct the address, or put the old cluster name back."
+      also: D_OTHER_CLUSTER
     E_PERMISSION:
-      means: "The SSH user may not read or write a folder."
-      do: "Log in as root, or set `ssh.sudo`."
+      means: "The SSH user or the node may not use a folder."
+      do: "Check its owner, mode and SELinux label. Log in as root, or set `ssh.sudo`."
+      also: D_PERMISSION
     E_PORT_TAKEN:
       means: "Another program holds a port that a service needs."
       do: "Stop that program, or [choose another port](cluster-yaml.md#ports)."
+      also: D_PORT_TAKEN
     E_PROBE:
       means: "A machine's answer to `doctor` or `diagnose` is incomplete."
       do: "If that repeats, check whether the login shell exits early."
@@ -272,6 +286,7 @@ machines:
     E_ULIMIT:
       means: "Docker may not raise the limits that a container asks for."
       do: "Lower `ulimits`, or raise those of the Docker service."
+      also: D_ULIMIT
 
 connections:
   title: SSH and SQL codes
@@ -318,7 +333,8 @@ connections:
       do: "Load a key with `ssh-add FILE`, or pass `--identity FILE`."
     E_NO_LEADER:
       means: "The cluster has no leader. An election needs more than half of the followers."
-      do: "Start the FEs that are down."
+      do: "Run `starrocks-ha start`, which starts all FEs together."
+      also: D_QUORUM_LOST
     E_NO_MEMBERS:
       means: "The FE does not list the members of its cluster."
       do: "Log in as root, or as a user with `cluster_admin` and `OPERATE ON SYSTEM`. Check that an FE leads."
@@ -379,9 +395,11 @@ connections:
     E_SUDO:
       means: "sudo refuses the SSH user, or wants a password or a terminal."
       do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
+      also: D_SUDO
     E_UNREACHABLE:
       means: "A machine cannot be reached. An FE there cannot leave the cluster until it has stopped."
-      do: "Check the machine and its SSH server, or stop that FE by hand. If the machine stays down, set `maintenance: true` on its host."
+      do: "Check the machine and its SSH server, or stop that FE by hand. If the machine stays down, set `maintenance: true`, or replace it."
+      also: D_UNREACHABLE
 
 runs:
   title: Run and backup codes
@@ -403,40 +421,40 @@ runs:
       means: "StarRocks jobs still ran after `timeouts.jobs`, and `interrupt_jobs` is `false`."
       do: "Deploy again when they have finished."
     E_LOADS:
-      means: "A routine load, pipe or materialized view worked before the command began. Now it has stopped, or could not be checked."
+      means: "A routine load, pipe or materialized view has [stopped during the command](clients.md#kafka), or could not be checked."
       do: "Fix the cause, and run the printed statements."
     E_LOCKED:
       means: "Another run holds the lock, or has taken over a backup."
-      do: "Wait for that run, or cancel it. `starrocks-ha unlock` shows the holder."
+      do: "Wait for [that run](deploy.md#locks), or cancel it."
     E_LOCK_LOST:
-      means: "The run no longer holds the locks of a majority of the FE machines, so it changed nothing more."
+      means: "The run has lost its [locks](deploy.md#locks), so it changed nothing more."
       do: "Check in `starrocks-ha history` who has deployed since, pull their commits, and run the command again."
     E_METADATA:
       means: "The FE metadata image could not be saved in a backup, or read from one."
       do: "Fix the reason in the message."
     E_NOT_ALLOWED:
-      means: "No operator has started or approved the run. If the repository lists no operators, a run with the input `before` needs an approval or an administrator."
-      do: "Ask an [operator](approvals.md) or an administrator to choose **Re-run all jobs**."
+      means: "Nobody who [may change the cluster](approvals.md#who-may-start-a-change) has started or approved the run."
+      do: "Ask such a person to choose **Re-run all jobs**."
     E_NOT_APPROVED:
       means: "The plan has changed since the approval, perhaps in the middle of the run."
       do: "Run the command again, and approve the new plan."
     E_NOT_A_DESCENDANT:
       means: "The machines run a change that [your git history lacks](git.md#amend-rebase-and-squash)."
-      do: "Pull, or merge the deployed commit. To roll back, revert a commit."
+      do: "Pull, or merge the deployed commit."
     E_NOT_LOCKED:
       means: "The run was about to change a machine without holding its lock."
       do: "Run the command again."
     E_NOT_READY:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
-      do: "Run `starrocks-ha diagnose`. If [tablets lag](be-restarts.md), pause the loads into their tables."
+      do: "Run `starrocks-ha diagnose`, or see [lagging replicas](be-restarts.md#unhealthy-tablets-and-lagging-replicas)."
     E_NO_CONTAINER:
       means: "A node is down and has no container, and this run cannot create one. `docker system prune` removes stopped containers."
-      do: "Deploy. That creates the container, and keeps the node's data. If an upgrade [waits for its window](windows.md#which-changes-wait), follow the hint."
+      do: "Deploy, which keeps the node's data. If an upgrade [waits for its window](windows.md#which-changes-wait), follow the hint."
     E_NO_EFFECT:
       means: "The run repeated a step several times without a lasting effect."
       do: "Read the logs, and check whether somebody else is changing the cluster."
     E_NO_MAJORITY:
-      means: "Too few FE machines can be reached. A run must lock a majority of them."
+      means: "Too few FE machines can be [locked](deploy.md#locks)."
       do: "Start more of them, or find out why they do not answer."
     E_NO_REASON:
       means: "A manual operation needs a reason, which `history` shows later."
@@ -460,13 +478,13 @@ runs:
       means: "A setting could not be applied to a running node."
       do: "Deploy again, which restarts that node."
     E_SECRET_OUTDATED:
-      means: "The run has a secret that an earlier run has replaced. So the cluster keeps its newer ones, and new properties of `shared_data` wait."
+      means: "The run has a secret that an earlier run has replaced. New properties of `shared_data` then wait too."
       do: "Give the run the current secrets, or [go back on purpose](settings.md#change-a-secret)."
     E_SETTING_DRIFT:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
-      do: "Run `starrocks-ha restart`, or write the running value into `cluster.yaml`. A [secret](settings.md#secrets) goes into an environment variable instead."
+      do: "Run `starrocks-ha restart`, or [keep the value](settings.md#files-that-somebody-edited-on-a-machine)."
     E_SETTING_HARMS:
-      means: "A setting was changed at runtime on one node first. That node stopped answering, missed heartbeats or restarted, so the run reverted the value."
+      means: "The [first node](settings.md#one-node-first) with a new value stopped answering, missed heartbeats or restarted."
       do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."
     E_SETTING_VALUE:
       means: "A node rejects a setting's value, and would not start with it. The node keeps the old value."
@@ -475,7 +493,7 @@ runs:
       means: "A bucket cannot be written or read, or lacks an object."
       do: "Fix the endpoint, region, keys or rights. For a lost object, look for lifecycle rules."
     E_VARIABLE:
-      means: "StarRocks lacks a variable of `variables`, refuses its value, or shows it in another form. All variables keep their old values."
+      means: "StarRocks lacks a variable of [`variables`](settings.md#global-variables), refuses its value, or shows it in another form."
       do: "Correct the line as the message says."
     E_VERIFY:
       means: "After the run, the cluster still differs from `cluster.yaml`."
@@ -574,7 +592,7 @@ repository:
       do: "Name another folder."
     E_PROGRAM_DAMAGED:
       means: "The program has crashed, and its file differs from the one that was built."
-      do: "Run the command in the message, and [keep hooks away from the file](git.md#commit-hooks)."
+      do: "[Restore the file](git.md#commit-hooks), and keep hooks away from it."
     E_RELEASE:
       means: "`update` cannot find, download or verify the new version."
       do: "Name the source: `starrocks-ha update OWNER/REPOSITORY`."
@@ -632,11 +650,13 @@ cluster-yaml:
       means: "This conf key may not be set, usually because the compiler writes it."
       do: "Use the key of `cluster.yaml` that the hint names."
     E_CONF_PATH:
-      means: "A conf line names a path that the container lacks."
+      means: "A conf line names a path that the container lacks, or may lack."
       do: "Add the file to the container with `fe_files` or `be_files`."
+      also: W_CONF_PATH
     E_CONF_SECRET:
-      means: "A secret appears in the file."
-      do: "Move it to a [variable](settings.md#secrets), and change it if others could read it."
+      means: "A secret is, or seems to be, in the file."
+      do: "Move it to a [variable](settings.md#secrets) or a file on the machine, and change it if others could read it."
+      also: W_CONF_SECRET
     E_DUPLICATE_KEY:
       means: "A key is written twice."
       do: "Keep one."
@@ -681,7 +701,7 @@ cluster-yaml:
       do: "Add it."
     E_MONITORING_HOST:
       means: "`monitoring.host` is not one of `hosts`."
-      do: "Add the machine to `hosts`. With `fe: none, be: none`, it runs only the monitoring."
+      do: "Add the machine to `hosts`."
     E_NO_BE:
       means: "No host can store data."
       do: "Remove `be: none` from a host or from `defaults`."
@@ -760,7 +780,7 @@ cluster-yaml:
 
 warnings:
   title: Warnings about cluster.yaml
-  about: "The file compiles, but may not do what you mean."
+  about: "The file compiles, but may not do what you mean. Some warnings share a row with [an error](codes-cluster-yaml.md)."
   codes:
     N_PORT_MOVED:
       means: "A service got another port, because the default is taken on its machine."
@@ -774,12 +794,6 @@ warnings:
     W_CONF_KEY:
       means: "This StarRocks release does not know or ignores a conf line."
       do: "Correct its name, or delete it."
-    W_CONF_PATH:
-      means: "A setting names a file that the container may lack."
-      do: "Add the file to the container with `fe_files` or `be_files`."
-    W_CONF_SECRET:
-      means: "A secret seems to be in the file."
-      do: "Move it to a [variable](settings.md#secrets) or a file on the machine, and change it."
     W_FILE_ENCODING:
       means: "The file is UTF-16, so git cannot show its changes."
       do: "Save it as UTF-8."
@@ -794,7 +808,7 @@ warnings:
       do: "Spread the followers over three locations."
     W_FOLLOWERS_MANY:
       means: "There are more than seven followers, and every change of metadata waits for most of them."
-      do: "Write `defaults: { fe: none }`, and `fe: follower` at three or five hosts."
+      do: "Keep [three or five](cluster-yaml.md#hosts-that-differ)."
     W_IMAGE_SERVICE:
       means: "The image looks like that of another service, such as a BE image for the FEs."
       do: "Correct the image name. If the image contains both services, ignore the warning."
@@ -829,7 +843,7 @@ warnings:
       means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty. Or the endpoint has no scheme, which means plain HTTP."
       do: "Write `cn: none`, or `cn: true` to keep the compute node. Begin the endpoint with `https://` or `http://`. Simplify the path only before the first deploy: a running cluster must keep its location."
     W_STORAGE_CAPACITY:
-      means: "StarRocks ignores `capacity`, and uses the whole disk."
+      means: "StarRocks ignores `capacity`."
       do: "See [that key](keys-nodes.md) for other limits."
     W_USER_NAME:
       means: "The user differs from `root` only in case, so it is another user."
@@ -838,7 +852,7 @@ warnings:
       means: "A name or SQL mode under `variables` is misspelt, or is a key of `fe.conf` or `be.conf`."
       do: "Write the suggested name, or move the line to `fe_conf` or `be_conf`."
     W_VERSION_UNKNOWN:
-      means: "The release belongs to a series that is newer than this program. A deploy assumes that it has no way back, and restarts nodes for every changed setting."
+      means: "The release belongs to [a series that this program does not know](upgrade.md#a-series-that-this-program-does-not-know)."
       do: "Update this program."
 
     W_VERSION_UNTRIED:
@@ -847,7 +861,7 @@ warnings:
 
 diagnoses:
   title: Causes that diagnose finds
-  about: "`starrocks-ha diagnose` reports one of these causes for each unhealthy node."
+  about: "`starrocks-ha diagnose` reports a cause for each unhealthy node. A cause that is missing here shares a row with [an error](codes.md), as `D_CLOCK` does with `E_CLOCK`."
   codes:
     D_ADDRESS:
       means: "The node uses another address than the registered one."
@@ -855,27 +869,15 @@ diagnoses:
     D_BASTION:
       means: "The bastion or proxy cannot be used."
       do: "Fix the route to it, or correct `ssh.bastion` or `~/.ssh/config`."
-    D_BLOCKED:
-      means: "A firewall or a missing route is between the nodes."
-      do: "Open the ports that `generated/README.md` lists."
-    D_CLOCK:
-      means: "The FEs' clocks differ by more than 5 s."
-      do: "Start an NTP client."
     D_CLUSTER_ID:
       means: "The node's data belongs to another cluster."
       do: "If nobody needs that data, move aside what `diagnose` names."
     D_CONF:
       means: "The node does not understand a line of its conf."
       do: "Correct `fe_conf` or `be_conf`. If its container was adopted, deploy: that replaces it."
-    D_CLONE:
-      means: "The machine has a copy of the data of another declared machine."
-      do: "[Add it as an empty machine](machines.md#add-a-cloned-vm)."
     D_CRASHES:
       means: "The process exits again and again."
       do: "Read `starrocks-ha logs` from the end."
-    D_DATA_LOST:
-      means: "A data folder has become empty."
-      do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     D_DOCKER:
       means: "Docker cannot be used."
       do: "Run `starrocks-ha doctor`."
@@ -921,9 +923,6 @@ diagnoses:
     D_LOST_LEADERSHIP:
       means: "The FE lost the leadership, so it exits and restarts."
       do: "Wait a minute. If it repeats, look for a slow metadata disk, JVM pauses or a bad network."
-    D_MAJORITY_LOST:
-      means: "Too few followers are left to elect a leader."
-      do: "Start the missing followers, or [recover the cluster](disaster-recovery.md)."
     D_META_DISK:
       means: "The metadata disk is full."
       do: "Free some space there."
@@ -933,9 +932,6 @@ diagnoses:
     D_META_UNREADABLE:
       means: "The metadata is damaged, another release wrote it, or the release has a bug."
       do: "Roll back to the release that ran last. For one FE, run `rejoin`. For all FEs, [deploy a newer patch](upgrade.md#if-a-release-is-bad)."
-    D_MISPLACED:
-      means: "A data folder holds the data of another node, or its own data is on another disk."
-      do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
     D_NEWER_META:
       means: "A newer release wrote a journal entry or an image that this one cannot read."
       do: "Return to the newer release. For a journal entry, you can set `metadata_ignore_unknown_operation_type` instead. A deploy that removes it first waits for an image."
@@ -954,9 +950,6 @@ diagnoses:
     D_NOT_STARTED:
       means: "Docker could not start the container."
       do: "Fix the error that Docker reports, and deploy."
-    D_NO_AVX2:
-      means: "The processor has no AVX2, which a BE needs."
-      do: "Use the processor type \"host\", or another machine."
     D_NO_FORWARDING:
       means: "The SSH server forwards no ports."
       do: "Set `AllowTcpForwarding local` and `DisableForwarding no` in `sshd_config`. Check the key for `restrict`."
@@ -966,9 +959,6 @@ diagnoses:
     D_OLD_ADDRESS:
       means: "The metadata belongs to an FE with another address."
       do: "If the machine has a new address, deploy."
-    D_OLDER_COPY:
-      means: "A data folder holds an outdated copy of the node's data."
-      do: "Mount the disk, or see [older copies](disks.md#older-copies)."
     D_OLD_EPOCH:
       means: "A BE has received heartbeats from a leader with a newer epoch than the current leader's."
       do: "See [two leaders](disaster-recovery.md#two-leaders)."
@@ -978,27 +968,9 @@ diagnoses:
     D_OPEN_FILES:
       means: "The container may open fewer files than a BE demands."
       do: "Raise `ulimits.nofile` to 60000 or more."
-    D_OTHER_CLUSTER:
-      means: "The machine belongs to another cluster."
-      do: "Correct the address in `cluster.yaml`."
     D_OTHER_PROCESSOR:
       means: "The image is for another processor."
       do: "Delete the container and the image there, and deploy."
-    D_PERMISSION:
-      means: "The node or the SSH user may not use a folder."
-      do: "Check its owner, mode and SELinux label, or set `ssh.sudo`."
-    D_PORT_TAKEN:
-      means: "Another program holds a port of the node."
-      do: "Stop that program."
-    D_QUORUM_LOST:
-      means: "No quorum of followers is up."
-      do: "Run `starrocks-ha start`, which starts all FEs together."
-    D_RECOVERING:
-      means: "A recovery is unfinished."
-      do: "Run `starrocks-ha recover` again."
-    D_RENAMED:
-      means: "The node is registered under another name."
-      do: "Run the statement that `diagnose` shows."
     D_REVERSE_LOOKUP:
       means: "The FE waits for a reverse DNS lookup of its own address."
       do: "Add the machine's address and name to its `/etc/hosts`."
@@ -1029,9 +1001,6 @@ diagnoses:
     D_STORAGE_UNWRITABLE:
       means: "A disk for data or metadata is full, read-only or broken."
       do: "Look at `df -h` and `dmesg` there."
-    D_SUDO:
-      means: "sudo refuses, or wants a password or a terminal."
-      do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`."
     D_TABLETS_DAMAGED:
       means: "The BE's tablet headers are damaged."
       do: "Run [`starrocks-ha rejoin`](repair.md)."
@@ -1041,15 +1010,9 @@ diagnoses:
     D_TOKEN:
       means: "The node's metadata or storage has the token of another cluster."
       do: "If nobody needs that data, move aside what `diagnose` names."
-    D_ULIMIT:
-      means: "Docker may not raise the container's limits."
-      do: "Lower `ulimits`, or raise those of the Docker service."
     D_UNKNOWN:
       means: "No known cause matches."
       do: "Read `starrocks-ha logs` from the end."
-    D_UNREACHABLE:
-      means: "The machine does not answer, or the connection to it broke."
-      do: "Check the machine's console. Set `maintenance: true` while the machine is down, or replace it."
     D_WAITS_TO_BE_ADDED:
       means: "The node runs, but is not registered."
       do: "Deploy, or run `starrocks-ha register`."
