@@ -64,6 +64,7 @@ const EXPLAINED_IN: Readonly<Record<string, string>> = {
   accept_warnings: '[health checks](health-checks.md#accept-a-warning)',
   variables: '[variables](settings.md#global-variables)',
   'images.over_ssh': '[images](containers.md#machines-without-a-registry-air-gapped)',
+  'timeouts.jobs': '[running jobs](restarts.md#running-jobs)',
   'timeouts.drain': '[drains](machines.md#drain-a-be-decommission)',
   'hosts[].maintenance': '[maintenance](machines.md#take-a-machine-down-for-maintenance)',
   'hosts[].disks_lost': '[lost disks](disks.md#lost-disks)',
