@@ -14,14 +14,14 @@ export const EQUIPPED_FILES: readonly string[] = [
   'compiler/front/java-options',
   'remote/ssh/{connection,login-key,pool,routes}',
   'remote/starrocks/object-storage/runner-limits',
-  'run/{failed-logins,forwarding}',
+  'run/machines/{failed-logins,forwarding}',
   // They start this program, npm or git many times.
   'action/{action,compile-branch,privileged-changes}',
   'cli/{choose-clusters,cli,commands/import-options,laptop,npm-flags}',
   'compiler/back/{format-command,known-ports,main,merges}',
   'features/install/launcher',
   'remote/repository/{base-digests,deployed-history}',
-  'run/{bad-input,review}',
+  'run/{inputs/bad-input,review}',
   // They start many shells.
   'diagnose/probe',
   'planner/conditions/next-boot',
@@ -42,5 +42,5 @@ export const EQUIPPED_FILES: readonly string[] = [
   'planner/rules/releases/bad-release',
   'planner/rules/settings/skipped-entries',
   'planner/prove/refused-stops',
-  'run/{client-probes,converge}',
+  'run/{clients/client-probes,converge}',
 ].map(pattern => `test/unit/${pattern}.test.ts`);

@@ -4,7 +4,7 @@ import { $ } from 'zx';
 import { readDesiredState } from '#deploy/remote/repository/desired-state.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { parseKnownHosts } from '#deploy/remote/ssh/known-hosts.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { labAvailable } from '../lab/available.ts';

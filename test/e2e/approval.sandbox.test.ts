@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { encodeApproval } from '#deploy/run/approval.ts';
+import { encodeApproval } from '#deploy/run/inputs/approval.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { withStarrocks } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';

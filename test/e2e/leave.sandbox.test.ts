@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { readRunHistory } from '#deploy/run/audit-records.ts';
+import { readRunHistory } from '#deploy/run/records/audit-records.ts';
 import type { SandboxHost } from '../sandbox/sandbox.ts';
 import { becomes, column, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { readRunHistory } from '#deploy/run/audit-records.ts';
+import { readRunHistory } from '#deploy/run/records/audit-records.ts';
 import { codesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';

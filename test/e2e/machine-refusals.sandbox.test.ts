@@ -4,7 +4,7 @@ import { nullOnDeployError } from '#deploy/base/error.ts';
 import { pendingDataMoves } from '#deploy/planner/world/disks/data-moves.ts';
 import type { MachineOperation } from '#deploy/planner/world/machine-operations.ts';
 import { firstRefusedOperation } from '#deploy/planner/world/machines/machine-refusals.ts';
-import { ClusterMachines, initialObservedState } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines, initialObservedState } from '#deploy/run/machines/cluster-machines.ts';
 import { machineOf } from '../unit/planner/plan/worlds.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 

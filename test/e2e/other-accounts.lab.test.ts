@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
-import { MachineExaminer } from '#deploy/run/machine-examiner.ts';
+import { MachineExaminer } from '#deploy/run/machines/machine-examiner.ts';
 import { shBlock } from '../check/examples.ts';
 import { query } from '../faults/ask.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';

@@ -2,7 +2,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { encodeApproval } from '#deploy/run/approval.ts';
+import { encodeApproval } from '#deploy/run/inputs/approval.ts';
 import { program } from '../program.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';

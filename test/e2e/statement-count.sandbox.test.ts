@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import type { ObservationScope } from '#deploy/run/converge-types.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { auditedStatements, statementsByFrequency } from './audit-log.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';

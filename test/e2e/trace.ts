@@ -7,7 +7,7 @@ import type { World } from '#deploy/planner/world/world.ts';
 import { findRemovedLocationLabels } from '#deploy/remote/repository/earlier-settings.ts';
 import { findHostsAwaitingRemoval } from '#deploy/remote/repository/leaving-hosts.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { patience } from '../lab/real-images.ts';

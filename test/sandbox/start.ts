@@ -16,7 +16,7 @@ import { problemText } from '#deploy/report/note-renderers.ts';
 import { createLiveProgressView, createLogProgressView, type ProgressView } from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { runResultSentence } from '#deploy/report/verdict.ts';
-import { trackProgress } from '#deploy/run/track-progress.ts';
+import { trackProgress } from '#deploy/run/waits/track-progress.ts';
 import { Project } from '../e2e/project.ts';
 import { freePlace, Sandbox } from './sandbox.ts';
 

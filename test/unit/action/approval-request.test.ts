@@ -10,7 +10,7 @@ import {
 } from '#deploy/action/approval-request.ts';
 import { isReadOnlyVerb, VERB_NAMES } from '#deploy/base/verbs.ts';
 import type { ClusterCommandInput } from '#deploy/features/dispatch.ts';
-import { encodeApproval } from '#deploy/run/approval.ts';
+import { encodeApproval } from '#deploy/run/inputs/approval.ts';
 import { report } from '../report/sample.ts';
 
 const request = (more: Partial<ClusterCommandInput>) =>

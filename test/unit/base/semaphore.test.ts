@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Semaphore } from '#deploy/base/async-limits.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { cluster } from '../planner/plan/worlds.ts';
 import { tcpServer } from '../remote/ssh/sshd.ts';
 

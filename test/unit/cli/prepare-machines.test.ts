@@ -4,7 +4,7 @@ import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
-import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/machine-examiner.ts';
+import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/machines/machine-examiner.ts';
 import { desired, examined, wellMachine } from '../planner/conditions/examined.ts';
 import { cluster } from '../planner/plan/worlds.ts';
 import { atTerminal } from './terminal.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type ProgressEvent, renderProgressLines } from '#deploy/report/progress.ts';
-import { trackProgress } from '#deploy/run/track-progress.ts';
+import { trackProgress } from '#deploy/run/waits/track-progress.ts';
 
 /** What stands on the screen after each event. */
 function screen() {

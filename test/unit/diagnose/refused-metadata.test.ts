@@ -5,7 +5,7 @@ import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { converge } from '#deploy/run/converge.ts';
-import { RefusedMetadataDetector } from '#deploy/run/waits.ts';
+import { RefusedMetadataDetector } from '#deploy/run/waits/waits.ts';
 import { cluster, deployed, everything, silent, stopped, withContainer } from '../planner/plan/worlds.ts';
 import { ModelFleet } from '../run/model-fleet.ts';
 

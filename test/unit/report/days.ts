@@ -10,10 +10,13 @@ import { demoteExpectedDeviationsToWarnings } from '#deploy/planner/verify/devia
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { addDiagnosesToFindings } from '#deploy/run/health/probe-machines.ts';
+import {
+  omitSideEffectsOfUnreachableHosts,
+  unreachedMachineProblems,
+} from '#deploy/run/machines/unreached-problems.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
-import { planUndeployedChanges } from '#deploy/run/planning.ts';
-import { addDiagnosesToFindings } from '#deploy/run/probe-machines.ts';
-import { omitSideEffectsOfUnreachableHosts, unreachedMachineProblems } from '#deploy/run/unreached-problems.ts';
+import { planUndeployedChanges } from '#deploy/run/plan/planning.ts';
 import { stopped, withMachine, withTabletTotals } from '../planner/plan/worlds.ts';
 import { side } from '../planner/review/sides.ts';
 

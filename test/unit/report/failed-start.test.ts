@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
-import { addNodeDiagnosisToProblem } from '#deploy/run/waits.ts';
+import { addNodeDiagnosisToProblem } from '#deploy/run/waits/waits.ts';
 import { FEW_FILES, WRONG_VALUE } from '../diagnose/failed-starts.ts';
 import { BE, desired, diagnosed, worldWith } from '../diagnose/sick.ts';
 import { report } from './sample.ts';

@@ -10,7 +10,7 @@ import { MachineConnections } from '#deploy/remote/machine/session/connections.t
 import { LiveLoads } from '#deploy/remote/starrocks/live/loads.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { commandResultSentence, failsWorkflowJob, isPlanRefused, runResultSentence } from '#deploy/report/verdict.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { withStoppedUpgrade } from '../diagnose/assessment/stopped-upgrade.ts';

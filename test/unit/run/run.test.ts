@@ -35,7 +35,7 @@ let inHistory: CompiledHost[] = [];
 vi.doMock(import('#deploy/remote/repository/leaving-hosts.ts'), () => ({
   findHostsAwaitingRemoval: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
 }));
-const { ClusterMachines } = await import('#deploy/run/cluster-machines.ts');
+const { ClusterMachines } = await import('#deploy/run/machines/cluster-machines.ts');
 const { executeRun } = await import('#deploy/run/run.ts');
 // Other files run in this process, too, and need the real one.
 vi.doUnmock('#deploy/planner/plan/next.ts');

@@ -26,6 +26,8 @@ const REPLACED: Readonly<Record<string, readonly string[]>> = {
   'remote/ssh/tcp.ts': ['dialTcp'],
   'remote/starrocks/nodes/node-http.ts': ['httpGet'],
   'remote/starrocks/session/client.ts': ['connectSql'],
+  'run/clients/simulate-clients.ts': ['startSimulatedClients'],
+  // Version 0.10.0 has the same file here.
   'run/simulate-clients.ts': ['startSimulatedClients'],
 };
 

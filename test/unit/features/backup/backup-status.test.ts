@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Verb } from '#deploy/base/verbs.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import { reportJson } from '#deploy/report/run-report.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
 import { clusterWithBucket, nobody, optionsOf, run } from './cluster-with-bucket.ts';

@@ -6,7 +6,7 @@ import { checkSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-file
 import type { Backup } from '#deploy/features/backup/decide/manifest.ts';
 import { backupListText } from '#deploy/features/backup/list-backups.ts';
 import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { loseRows } from '../../../backup-model/staged-starrocks.ts';
 import {
   bucketFor,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import { type Backup, markBackupsOfOtherClusters } from '#deploy/features/backup/decide/manifest.ts';
 import { parseExternalBackupSource } from '#deploy/remote/repository/external-backups.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import {
   clusterWithBucket,
   desired,

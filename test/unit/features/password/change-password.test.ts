@@ -7,7 +7,7 @@ import type { MachineSession } from '#deploy/remote/machine/session/session.ts';
 import type { StreamingConnection } from '#deploy/remote/ssh/connection.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
-import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { formsOf } from '../../../e2e/secret-forms.ts';
 import { cluster, deployed, emptyMachine } from '../../planner/plan/worlds.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';

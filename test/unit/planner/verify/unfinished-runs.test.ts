@@ -19,7 +19,7 @@ import { newestOpenRuns } from '#deploy/planner/world/runs/succession.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { parseOpenRuns } from '#deploy/remote/machine/records/open-runs.ts';
-import { withOpenRuns } from '#deploy/run/open-run-recorder.ts';
+import { withOpenRuns } from '#deploy/run/records/open-run-recorder.ts';
 import {
   becomes,
   cluster,

@@ -11,7 +11,7 @@ import { updateMachine, worldOfEmptyMachines } from '#deploy/planner/world/build
 import { clusterJsonDigest } from '#deploy/planner/world/deployed-state.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { headOfMain } from '#deploy/remote/repository/provenance.ts';
-import { checkMarkers, undoneDeployWarnings } from '#deploy/run/planning.ts';
+import { checkMarkers, undoneDeployWarnings } from '#deploy/run/plan/planning.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { gitIn } from './git-in.ts';
 

@@ -34,8 +34,11 @@ import { recoveringFrontend } from '#deploy/planner/world/recovery/lost-majority
 import { planProblem, type Refusal } from '#deploy/planner/world/refusal.ts';
 import { LOAD_ACTIONS, type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';
-import { mayGoOnWithLeavingHosts } from '#deploy/run/planner-facts.ts';
-import { omitSideEffectsOfUnreachableHosts, withAdviceForGoneMachine } from '#deploy/run/unreached-problems.ts';
+import {
+  omitSideEffectsOfUnreachableHosts,
+  withAdviceForGoneMachine,
+} from '#deploy/run/machines/unreached-problems.ts';
+import { mayGoOnWithLeavingHosts } from '#deploy/run/plan/planner-facts.ts';
 import type { Recipe } from '../../recipe.ts';
 import type { Told } from '../site.ts';
 import { toldOfDiagnosis, toldOfFindings, toldOfProblem } from '../told.ts';

@@ -9,7 +9,7 @@ import { repositoryClusters } from '../remote/repository/repository-clusters.ts'
 import { codeFence, escapeMarkdown } from '../report/markdown.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { runResultSentence } from '../report/verdict.ts';
-import { decodeApproval, outdatedApprovalProblem } from '../run/approval.ts';
+import { decodeApproval, outdatedApprovalProblem } from '../run/inputs/approval.ts';
 import { requireReasonIfManualRun, verbInputsOf } from '../run/prepare-run.ts';
 import { invalidInputError } from './job.ts';
 

@@ -3,8 +3,8 @@
 import { readClusterHistory } from '../features/history/cluster-history.ts';
 import { historySummary, renderHistory } from '../features/history/history-screen.ts';
 import { problemText } from '../report/note-renderers.ts';
-import { prepareRunWithOptionalPassword } from '../run/optional-password.ts';
-import { rejectInputsNotTaken } from '../run/verb-inputs.ts';
+import { prepareRunWithOptionalPassword } from '../run/inputs/optional-password.ts';
+import { rejectInputsNotTaken } from '../run/inputs/verb-inputs.ts';
 import { clusterFromStepInputs, runInputFromActionInputs } from './inputs.ts';
 import { appendJobSummary, failJob, isActionInput, printToJobLog, stepInput } from './job.ts';
 import { adviseOnCluster } from './place.ts';

@@ -5,7 +5,7 @@ import type { ClusterCommandInput } from '../features/dispatch.ts';
 import { compiledWindowOf, readScheduleGap } from '../features/install/window-schedule.ts';
 import { escapeMarkdown } from '../report/markdown.ts';
 import { verbInputsOf } from '../run/prepare-run.ts';
-import { findScheduledWork } from '../run/scheduled-deploy.ts';
+import { findScheduledWork } from '../run/windows/scheduled-deploy.ts';
 import { annotateJob, appendJobSummary, invalidInputError, printToJobLog, setOutputs } from './job.ts';
 
 export function isWindowOpen(cluster: ClusterLocation): boolean {

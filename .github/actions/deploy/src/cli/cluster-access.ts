@@ -14,7 +14,7 @@ import type { FeAddressesAndConnector } from '../remote/starrocks/session/leader
 import { isPasswordError } from '../remote/starrocks/session/login.ts';
 import { SqlFailure } from '../remote/starrocks/session/sql-failure.ts';
 import { readClusterMembersFromFe } from '../remote/starrocks/survey.ts';
-import { rejectUnknownAddresses, selectHostsByAddress } from '../run/chosen-hosts.ts';
+import { rejectUnknownAddresses, selectHostsByAddress } from '../run/inputs/chosen-hosts.ts';
 import { canPromptUser, promptForSecret } from './ask.ts';
 import { readProjectAndUserKnownHosts } from './host-keys.ts';
 import { loadUserSshKeys } from './user-keys.ts';

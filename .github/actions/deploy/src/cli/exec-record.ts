@@ -6,7 +6,7 @@ import { readProvenance } from '../remote/repository/provenance.ts';
 import { secretValuesToMask } from '../remote/repository/secrets.ts';
 import type { StreamingConnection } from '../remote/ssh/connection.ts';
 import { commandRecord } from '../report/audit-record.ts';
-import { keepTaskRecord } from '../run/task-records.ts';
+import { keepTaskRecord } from '../run/records/task-records.ts';
 
 /** Plain assignments, and then a plain word. With any other beginning, a word may be a part of a secret. */
 const PROGRAM = /^\s*(?:\w+=(?:'[^']*'|"[^"\\`$]*"|[\w./:@%+,=-])*\s+)*([\w./+-]+)(?:[\s;|&<>]|$)/;

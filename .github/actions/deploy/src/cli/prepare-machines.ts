@@ -15,7 +15,7 @@ import {
 import { newNote } from '../report/note.ts';
 import { renderNoteForTerminal } from '../report/note-renderers.ts';
 import { wrapText } from '../report/terminal-text.ts';
-import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../run/machine-examiner.ts';
+import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../run/machines/machine-examiner.ts';
 import { askYesNo, canPromptUser } from './ask.ts';
 import { printNotice } from './output.ts';
 

@@ -9,9 +9,9 @@ import { confirmationQuestion, renderRunSummaryScreen, withoutWarningsOfPlan } f
 import { type ColourMode, wrapText } from '../report/terminal-text.ts';
 import { isFailedOutcome, isPlanRefused } from '../report/verdict.ts';
 import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
-import { encodeApproval } from '../run/approval.ts';
+import { encodeApproval } from '../run/inputs/approval.ts';
 import { requireReasonIfManualRun } from '../run/prepare-run.ts';
-import { trackProgress } from '../run/track-progress.ts';
+import { trackProgress } from '../run/waits/track-progress.ts';
 import { askLine, askYesNo, canPromptUser, setProgressHiderForPrompts } from './ask.ts';
 import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';

@@ -5,7 +5,7 @@ import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { type Approval, desiredStateDigest } from '../planner/plan/approval.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
-import { isApproval } from '../run/approval.ts';
+import { isApproval } from '../run/inputs/approval.ts';
 
 const howToPlan = (): string => `Save the output of ${quoteCommand('plan --json')}, and approve that plan.`;
 

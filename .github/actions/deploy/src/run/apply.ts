@@ -10,16 +10,16 @@ import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import { feFolderOnHost } from '../remote/machine/session/requests.ts';
 import { addressRangeText } from '../report/addresses.ts';
-import type { ClusterMachines } from './cluster-machines.ts';
+import { type SimulatedClients, startSimulatedClients } from './clients/simulate-clients.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
-import type { OpenRunRecorder } from './open-run-recorder.ts';
-import { recordCommit, recordingCommitFirst } from './record-commit.ts';
+import type { ClusterMachines } from './machines/cluster-machines.ts';
+import type { OpenRunRecorder } from './records/open-run-recorder.ts';
+import { recordCommit, recordingCommitFirst } from './records/record-commit.ts';
 import type { RunOptions } from './run-state.ts';
-import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
-import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
-import { RunningJobWaiter } from './waits.ts';
-import { requestAtEachWave } from './window-clock.ts';
+import { UnhealthyTabletMonitor, waitForTabletRepairs } from './waits/tablet-waits.ts';
+import { RunningJobWaiter } from './waits/waits.ts';
+import { requestAtEachWave } from './windows/window-clock.ts';
 
 interface ApplyResult extends ConvergeResult {
   readonly postponed: NonNullable<ConvergeResult['postponed']>;

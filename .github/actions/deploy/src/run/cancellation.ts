@@ -1,5 +1,5 @@
 import { DeployError, makeProblem, type Problem } from '../base/error.ts';
-import type { ClusterMachines } from './cluster-machines.ts';
+import type { ClusterMachines } from './machines/cluster-machines.ts';
 
 /**
  * Limits how long a cancelled run continues. A runner kills the run about ten seconds after cancelling it, and by then

@@ -27,8 +27,8 @@ import {
   type ObservationScope,
   type StepRecord,
 } from './converge-types.ts';
-import { everythingAfter, onlyTogglesRepair, PollSchedule, scopeAfterSteps } from './polls.ts';
-import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
+import { omitSideEffectsOfUnreachableHosts } from './machines/unreached-problems.ts';
+import { everythingAfter, onlyTogglesRepair, PollSchedule, scopeAfterSteps } from './waits/polls.ts';
 import {
   addNodeDiagnosisToProblem,
   CrashLoopDetector,
@@ -37,7 +37,7 @@ import {
   RefusedMetadataDetector,
   WaitTimer,
   withAdviceOfWait,
-} from './waits.ts';
+} from './waits/waits.ts';
 import { runWave } from './wave.ts';
 
 export interface ConvergeResult {

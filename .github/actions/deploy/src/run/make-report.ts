@@ -33,17 +33,17 @@ import { mergeSentencesAcrossHosts } from '../report/note.ts';
 import { toPlannedStepReport } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
 import { isUnreachedHostProblem } from '../report/verdict.ts';
-import type { ClusterMachines } from './cluster-machines.ts';
-import { hungNodeWarnings } from './hung-nodes.ts';
-import { assessRun, findingsWithLeftoversMarked, worsenedByAssessment } from './run-assessment.ts';
-import type { RunOptions, RunState } from './run-state.ts';
+import { hungNodeWarnings } from './health/hung-nodes.ts';
+import { assessRun, findingsWithLeftoversMarked, worsenedByAssessment } from './health/run-assessment.ts';
+import type { ClusterMachines } from './machines/cluster-machines.ts';
 import {
   approvableSecrets,
   outdatedSecretWarnings,
   secretClauses,
   secretWarnings,
   withheldSecrets,
-} from './secret-changes.ts';
+} from './plan/secret-changes.ts';
+import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */
 type ReportOptions = Pick<

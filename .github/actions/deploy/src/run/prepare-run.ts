@@ -22,11 +22,11 @@ import {
 } from '../remote/repository/secrets.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
-import { decodeApproval } from './approval.ts';
-import { selectHostsByAddress } from './chosen-hosts.ts';
 import type { ProgressCallback } from './converge-types.ts';
+import { decodeApproval } from './inputs/approval.ts';
+import { selectHostsByAddress } from './inputs/chosen-hosts.ts';
+import { rejectInputsNotTaken } from './inputs/verb-inputs.ts';
 import type { RunOptions, WindowUse } from './run-state.ts';
-import { rejectInputsNotTaken } from './verb-inputs.ts';
 
 /** The inputs of a run, from command-line options or from a workflow step, before they are validated. */
 export interface RunInput {

@@ -15,8 +15,8 @@ import type { ProbeAnswer } from '../remote/machine/observation/probe.ts';
 import type { SecretChanges } from '../remote/machine/settings/node-secrets.ts';
 import type { ExternalBackupSource } from '../remote/repository/external-backups.ts';
 import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
-import type { ClusterMachinesOptions } from './cluster-machines.ts';
 import type { ProgressCallback, StepRecord } from './converge-types.ts';
+import type { ClusterMachinesOptions } from './machines/cluster-machines.ts';
 
 /** How a deploy departs from the usual with `restart_window`: a person overrides it, or a schedule takes the steps that wait. */
 export type WindowUse = 'ignore' | 'only-waiting';

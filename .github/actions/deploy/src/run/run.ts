@@ -25,18 +25,31 @@ import { nodeKey, type World } from '../planner/world/world.ts';
 import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { applyPlan, cleanUpAfterEarlyEnd } from './apply.ts';
-import { fallbackReportForKilledRun, recordRun } from './audit-records.ts';
 import {
   awaitWithCancellationDeadline,
   CANCELLED_DURING_WAIT_PROBLEM,
   catchDeployError,
   releaseLocksAndDisconnect,
 } from './cancellation.ts';
-import { requestedHosts } from './chosen-hosts.ts';
-import { ClusterMachines } from './cluster-machines.ts';
-import { freeLocksOfDeadRuns, lockAndObserve, lockHosts } from './locks.ts';
+import { type SimulatedClients, stopSimulatedClients } from './clients/simulate-clients.ts';
+import {
+  collectLogs,
+  diagnoseRun,
+  preflight,
+  preflightWarnings,
+  probeForDiagnosisEarly,
+} from './health/probe-machines.ts';
+import { stoppedNodeWarnings } from './health/stopped-nodes.ts';
+import { withUnfinishedWork } from './health/unfinished-work.ts';
+import { requestedHosts } from './inputs/chosen-hosts.ts';
+import { ClusterMachines } from './machines/cluster-machines.ts';
+import { freeLocksOfDeadRuns, lockAndObserve, lockHosts } from './machines/locks.ts';
+import {
+  omitSideEffectsOfUnreachableHosts,
+  unreachedMachineProblems,
+  withAdviceForGoneMachine,
+} from './machines/unreached-problems.ts';
 import { buildRunReport } from './make-report.ts';
-import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './open-run-recorder.ts';
 import {
   addFactsOfRunningNodes,
   addFactsOfWorkLeft,
@@ -44,7 +57,7 @@ import {
   hasDiscoveredMoreHostsToRemove,
   hasLeader,
   mayGoOnWithLeavingHosts,
-} from './planner-facts.ts';
+} from './plan/planner-facts.ts';
 import {
   checkLastDeployAndPlan,
   checkPlanIsApproved,
@@ -54,20 +67,13 @@ import {
   planUndeployedChanges,
   undoneDeployWarnings,
   withAdviceForShallowClone,
-} from './planning.ts';
-import { collectLogs, diagnoseRun, preflight, preflightWarnings, probeForDiagnosisEarly } from './probe-machines.ts';
+} from './plan/planning.ts';
+import { checkSecretsAreApproved, checkSecretsAreOneSet, compareSecrets } from './plan/secret-changes.ts';
+import { fallbackReportForKilledRun, recordRun } from './records/audit-records.ts';
+import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './records/open-run-recorder.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
-import { checkSecretsAreApproved, checkSecretsAreOneSet, compareSecrets } from './secret-changes.ts';
-import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
-import { stoppedNodeWarnings } from './stopped-nodes.ts';
-import { withUnfinishedWork } from './unfinished-work.ts';
-import {
-  omitSideEffectsOfUnreachableHosts,
-  unreachedMachineProblems,
-  withAdviceForGoneMachine,
-} from './unreached-problems.ts';
-import { withWindowDecided } from './window-clock.ts';
-import { checkWaitingStepsAreApproved, settleRestartWindow, withApprovalForWindow } from './window-steps.ts';
+import { withWindowDecided } from './windows/window-clock.ts';
+import { checkWaitingStepsAreApproved, settleRestartWindow, withApprovalForWindow } from './windows/window-steps.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (

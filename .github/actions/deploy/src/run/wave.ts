@@ -11,9 +11,9 @@ import {
 } from '../planner/world/operation.ts';
 import { type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey } from '../planner/world/world.ts';
-import { unapprovedStepsProblem } from './approval.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
 import type { ConvergeOptions, FleetOperations, StepRecord, StepRecordOutcome } from './converge-types.ts';
+import { unapprovedStepsProblem } from './inputs/approval.ts';
 
 interface Wave {
   readonly steps: readonly Step[];

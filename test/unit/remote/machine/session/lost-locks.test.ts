@@ -7,7 +7,7 @@ import { withChangeGuard } from '#deploy/remote/ssh/change-guard.ts';
 import type { StreamingConnection } from '#deploy/remote/ssh/connection.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { logInOverStream } from '#deploy/remote/starrocks/session/client.ts';
-import { lockHosts } from '#deploy/run/locks.ts';
+import { lockHosts } from '#deploy/run/machines/locks.ts';
 import { deployed, cluster as sketchedCluster } from '../../../planner/plan/worlds.ts';
 import { problemOf } from '../../../problem-of.ts';
 import { runOptions } from '../../../run/run-options.ts';

@@ -34,7 +34,7 @@ import type { SessionOperation } from '#deploy/remote/machine/session/requests.t
 import { type MachineSession, openMachineSession, SESSION_SCRIPT } from '#deploy/remote/machine/session/session.ts';
 import type { SshConnection } from '#deploy/remote/ssh/connection.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
-import unlockScript from '#deploy/run/unlock.sh';
+import unlockScript from '#deploy/run/machines/unlock.sh';
 import { hostileTexts } from '../../../planner/review/hostile.ts';
 import { problemOf } from '../../../problem-of.ts';
 import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from '../machine.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { NodeSecrets, readSecretsFiles, type SecretsFile } from '#deploy/remote/machine/settings/node-secrets.ts';
-import { checkSecretsAreOneSet } from '#deploy/run/secret-changes.ts';
+import { checkSecretsAreOneSet } from '#deploy/run/plan/secret-changes.ts';
 import { cluster } from '../../../planner/plan/worlds.ts';
 
 const [A, B, C] = ['10.0.0.1/starrocks-fe', '10.0.0.2/starrocks-fe', '10.0.0.3/starrocks-fe'] as const;

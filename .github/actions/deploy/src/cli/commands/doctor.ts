@@ -39,7 +39,7 @@ import {
   renderDoctorSummary,
 } from '../../report/doctor-report.ts';
 import { wrapText } from '../../report/terminal-text.ts';
-import { type MachineCheckResults, MachineExaminer } from '../../run/machine-examiner.ts';
+import { type MachineCheckResults, MachineExaminer } from '../../run/machines/machine-examiner.ts';
 import { SET_ROOT_PASSWORD_HINT } from '../../run/make-report.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';

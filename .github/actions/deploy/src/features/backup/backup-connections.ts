@@ -13,11 +13,11 @@ import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/obje
 import { ClusterSql } from '../../remote/starrocks/session/cluster-sql.ts';
 import type { AuditRecord } from '../../report/run-report.ts';
 import { releaseLocksAndDisconnect } from '../../run/cancellation.ts';
-import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
-import { lockHosts } from '../../run/locks.ts';
+import { ClusterMachines, initialObservedState } from '../../run/machines/cluster-machines.ts';
+import { lockHosts } from '../../run/machines/locks.ts';
+import { unreachedMachineProblems } from '../../run/machines/unreached-problems.ts';
+import { keepTaskRecord } from '../../run/records/task-records.ts';
 import type { RunOptions } from '../../run/run-state.ts';
-import { keepTaskRecord } from '../../run/task-records.ts';
-import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { openBackupBucket } from './backup-status.ts';
 import type { BackupBucket } from './bucket/backup-bucket.ts';
 import { FeMetadataCopier } from './bucket/fe-metadata.ts';

@@ -13,7 +13,7 @@ import {
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import { RunnerLimitError } from '../../remote/starrocks/object-storage/runner-limits.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
-import type { ClusterMachines } from '../../run/cluster-machines.ts';
+import type { ClusterMachines } from '../../run/machines/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
 import { BackupBucket } from './bucket/backup-bucket.ts';
 import { BucketClient, type BucketClientOptions } from './bucket/bucket-client.ts';

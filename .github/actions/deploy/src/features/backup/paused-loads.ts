@@ -5,8 +5,8 @@ import { ONLY_LOADS, type RunRequest } from '../../planner/world/cluster-view.ts
 import { withLoadListings } from '../../planner/world/loads/load-jobs.ts';
 import type { World } from '../../planner/world/world.ts';
 import type { StepReport } from '../../report/run-report.ts';
-import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import { converge } from '../../run/converge.ts';
+import type { ClusterMachines } from '../../run/machines/cluster-machines.ts';
 import { stepReports } from '../../run/make-report.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
 

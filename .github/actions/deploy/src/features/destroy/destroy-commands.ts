@@ -5,7 +5,7 @@ import { BOOT_FILES, BOOT_UNITS } from '../../planner/conditions/boot-units.ts';
 import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../../planner/world/disks/filled-folders.ts';
 import { isInDeployDir } from '../../planner/world/disks/written-folders.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
-import { selectHostsByAddress } from '../../run/chosen-hosts.ts';
+import { selectHostsByAddress } from '../../run/inputs/chosen-hosts.ts';
 
 /**
  * Returns the commands that end a cluster and delete its data. Only a person may run them; this program never does.

@@ -6,9 +6,9 @@ import { readOnlyView, requestIncludesHost } from '../../planner/world/cluster-v
 import { findReachedMachine, type World } from '../../planner/world/world.ts';
 import { desiredAndDeployedFileReaders } from '../../remote/repository/settings-diff.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { readRecordsOfHosts, runsOfChosenHosts, withOpenRunRecords } from '../../run/audit-records.ts';
-import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
-import { addFactsOfRunningNodes, hasLeader } from '../../run/planner-facts.ts';
+import { ClusterMachines, initialObservedState } from '../../run/machines/cluster-machines.ts';
+import { addFactsOfRunningNodes, hasLeader } from '../../run/plan/planner-facts.ts';
+import { readRecordsOfHosts, runsOfChosenHosts, withOpenRunRecords } from '../../run/records/audit-records.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import type { ClusterHistory } from './history-screen.ts';
 import { type MachineTraces, readMachineTraces } from './traces.ts';

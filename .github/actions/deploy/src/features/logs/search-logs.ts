@@ -9,8 +9,8 @@ import { allServicesOf, nodeServicesOf } from '../../planner/world/nodes/placeme
 import { confPath } from '../../planner/world/settings/live-changes.ts';
 import { findReachedMachine } from '../../planner/world/world.ts';
 import { logFolderOf } from '../../remote/machine/observation/log-folder.ts';
-import { requestedHosts } from '../../run/chosen-hosts.ts';
-import { clusterMachinesForHosts } from '../../run/cluster-machines.ts';
+import { requestedHosts } from '../../run/inputs/chosen-hosts.ts';
+import { clusterMachinesForHosts } from '../../run/machines/cluster-machines.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { bytesOfLog, largestLogSize, wholeLinesOfLog } from './copy-log.ts';
 import { type LogPlace, type LogQuery, type MeasuredLog, measureLogs } from './read-logs.ts';

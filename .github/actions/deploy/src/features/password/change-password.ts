@@ -16,16 +16,20 @@ import { LOST_PASSWORD_HINT } from '../../remote/starrocks/session/login.ts';
 import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/session/retry.ts';
 import { auditRecord, recordOfBegunTask } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
-import { awaitRecord } from '../../run/audit-records.ts';
 import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
-import { type ClusterMachines, clusterMachinesForHosts, initialObservedState } from '../../run/cluster-machines.ts';
-import { lockHosts } from '../../run/locks.ts';
+import {
+  type ClusterMachines,
+  clusterMachinesForHosts,
+  initialObservedState,
+} from '../../run/machines/cluster-machines.ts';
+import { lockHosts } from '../../run/machines/locks.ts';
+import { unreachedMachineProblems } from '../../run/machines/unreached-problems.ts';
 import { buildRunReport } from '../../run/make-report.ts';
 import { checkVerbInputs, prepareRun, type RunInput } from '../../run/prepare-run.ts';
+import { awaitRecord } from '../../run/records/audit-records.ts';
+import { keepTaskRecord } from '../../run/records/task-records.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
-import { keepTaskRecord } from '../../run/task-records.ts';
 import { TaskStepTracker } from '../../run/task-steps.ts';
-import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { findWorkingPassword, type PasswordChange, passwordWeakness, replacePassword } from './replace-password.ts';
 
 /** A user's old and new password, with the environment variables that hold them. */

@@ -9,7 +9,7 @@ import {
 import { storageKeysOf } from '../../../remote/starrocks/object-storage/object-storage.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/object-storage/storage-volume.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
-import type { ClusterMachines } from '../../../run/cluster-machines.ts';
+import type { ClusterMachines } from '../../../run/machines/cluster-machines.ts';
 import type { RunOptions } from '../../../run/run-state.ts';
 import { BACKUP_FILE_NAMES, type Backup, type SavedFeMetadata } from '../decide/manifest.ts';
 import { restoreError } from '../decide/restore-plan.ts';

@@ -1,0 +1,94 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import type { Problem } from '../../base/error.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
+import {
+  type Assessment,
+  assessAfterCutOff,
+  assessDeclaredCluster,
+  replicaDepthForAssessment,
+} from '../../diagnose/assessment/assessment.ts';
+import { adviceOfDiagnosis } from '../../diagnose/diagnosis.ts';
+import type { Deviation } from '../../planner/verify/deviation.ts';
+import { isLeftover } from '../../planner/verify/unfinished-runs.ts';
+import { readOnlyView } from '../../planner/world/cluster-view.ts';
+import type { RunOutcome } from '../../report/run-report.ts';
+import { reportsOnCluster } from '../../report/verdict.ts';
+import type { ClusterMachines } from '../machines/cluster-machines.ts';
+import type { RunOptions, RunState } from '../run-state.ts';
+
+/** The other verbs ask no node how it is. */
+const looksAtNodes = (mode: Verb): boolean =>
+  !['logs', 'unlock', 'password'].includes(mode) && VERB_DESCRIPTIONS[mode].usesBucket !== true;
+
+/** After these problems, the run's last observation may be older than its last step. */
+const cutsRunOff = ({ code }: Problem): boolean => code === 'E_CANCELLED' || code === 'E_LOCK_LOST';
+
+const hasFailed = (reading: KnownOrUnknown<unknown>): boolean => !reading.known && reading !== NOT_READ;
+
+/** Reads the replicas, if the cluster has a trouble whose effect on clients depends on them. No plan sees this reading. */
+export async function readReplicasForAssessment(
+  { mode, desired }: RunOptions,
+  machines: ClusterMachines,
+  state: RunState,
+): Promise<void> {
+  if (!looksAtNodes(mode)) return;
+
+  // The first reading may bring the list of tables, which then asks for the places of all replicas.
+  for (const depth of ['unhealthy', 'all'] as const) {
+    const { world } = state;
+    // A leader that has failed to answer one sweep gets no further one.
+    if (world === null || hasFailed(world.replicas) || hasFailed(world.tablet_health?.totals ?? NOT_READ)) return;
+    if (replicaDepthForAssessment(readOnlyView(desired.cluster, world)) === depth)
+      state.world = { ...world, ...(await machines.liveCluster.replicas.read(world, depth)) };
+  }
+}
+
+/**
+ * Assesses the cluster as the run has last seen it. Returns null if the run cannot tell.
+ * @param unhealthyNodes as `address/service`
+ */
+export function assessRun(
+  { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,
+  { world, problems, diagnoses, findings, records }: RunState,
+  unhealthyNodes: readonly string[],
+): Assessment | null {
+  // A run that has lost its network says in its own problem that it cannot tell.
+  if (world === null || !looksAtNodes(mode) || problems.some(({ code }) => code === 'E_CONNECTION_LOST')) return null;
+
+  const view = readOnlyView(desired.cluster, world);
+  if (problems.some(cutsRunOff)) return records.length === 0 ? null : assessAfterCutOff(view);
+
+  const failures = findings.filter(({ severity, node }) => severity === 'error' || unhealthyNodes.includes(node ?? ''));
+  const advice = {
+    ofDiagnoses: diagnoses.map(adviceOfDiagnosis),
+    ofFindings: failures.map(({ hint, ways_out = [] }) => ({ hint, ways_out })),
+  };
+  return assessDeclaredCluster(view, advice);
+}
+
+export function findingsWithLeftoversMarked(desired: ClusterJson, { world, findings }: RunState): readonly Deviation[] {
+  if (world === null) return findings;
+  const view = readOnlyView(desired, world);
+  return findings.map(finding => (isLeftover(view, finding) ? { ...finding, leftover: true } : finding));
+}
+
+/** A command that changes nothing does not end well while clients fail or may fail, or while a run has stopped halfway. */
+export function worsenedByAssessment(
+  outcome: RunOutcome,
+  { mode, dryRun }: Pick<RunOptions, 'mode'> & { readonly dryRun?: boolean },
+  assessment: Assessment | null,
+): RunOutcome {
+  if (assessment === null || !['converged', 'unchanged', 'draining'].includes(outcome)) return outcome;
+
+  const { state, unfinished, verdict } = assessment;
+  if (state === 'outage' && reportsOnCluster(mode))
+    return mode === 'status' || mode === 'verify' ? 'failed' : 'differs';
+  if (state === 'unknown' && reportsOnCluster(mode)) return 'differs';
+  if (unfinished[0]?.state === 'running') return outcome;
+  if (mode === 'diagnose') return verdict.length > 0 ? 'differs' : outcome;
+
+  // Even a deploy without a step ends such a run.
+  const previewsDeploy = mode === 'plan' || (mode === 'deploy' && dryRun === true);
+  return unfinished.length > 0 && (reportsOnCluster(mode) || previewsDeploy) ? 'differs' : outcome;
+}

@@ -1,0 +1,322 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { type Advice, adviceAt, anyOf, DEPLOY, singleWay, waiting, way, yamlKey } from '#compiler/health/way-out.ts';
+import type { Problem } from '../../base/error.ts';
+import { diagnoseFromLog } from '../../diagnose/diagnose.ts';
+import { adviceOfDiagnosis } from '../../diagnose/diagnosis.ts';
+import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../../diagnose/logs.ts';
+import { hasRefusedMetadata } from '../../diagnose/refused-metadata.ts';
+import {
+  allBackends,
+  allFrontends,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  holdsNoTablets,
+} from '../../planner/world/cluster-view.ts';
+import { DIAGNOSE } from '../../planner/world/nodes/node-advice.ts';
+import { isDown } from '../../planner/world/nodes/node-state.ts';
+import { isProxyOrMonitoringService } from '../../planner/world/nodes/placement.ts';
+import { canElectLeaderWithout } from '../../planner/world/nodes/quorum.ts';
+import { planProblem, type Refusal } from '../../planner/world/refusal.ts';
+import { type PlannerDecision, type Step, stoppedNodes } from '../../planner/world/step.ts';
+import type { RunningJobs } from '../../remote/starrocks/loads/running-jobs.ts';
+import type { ConvergeOptions, FleetOperations } from '../converge-types.ts';
+
+/** Measures how long a wait has made no progress. */
+export class WaitTimer {
+  #waitReason = '';
+  #tabletsLeft = 0;
+  #lastProgressAtMs = 0;
+
+  isOver({
+    reason,
+    limit_seconds,
+    tablets_left: tabletsLeft = Number.POSITIVE_INFINITY,
+  }: Extract<PlannerDecision, { kind: 'wait' }>): boolean {
+    const now = performance.now();
+    if (reason !== this.#waitReason || tabletsLeft < this.#tabletsLeft) {
+      this.#waitReason = reason;
+      this.#tabletsLeft = tabletsLeft;
+      this.#lastProgressAtMs = now;
+    }
+
+    return now - this.#lastProgressAtMs >= limit_seconds * 1000;
+  }
+
+  end(): void {
+    this.#waitReason = '';
+  }
+}
+
+/** How many log lines to fetch. An FE prints 100 lines at each start, and the error may be several starts back. */
+const LOG_LINES = 1000;
+
+/** An FE that answers also logs each poll of this run, and tries a failed checkpoint only once a minute. */
+const LOG_LINES_OF_ANSWERING_NODE = 5000;
+
+const fetchLog = (
+  fleet: Pick<FleetOperations, 'logs'>,
+  { host, service, answersRequests }: ClusterNode,
+): Promise<string> =>
+  fleet.logs(host.address, service.name, answersRequests === true ? LOG_LINES_OF_ANSWERING_NODE : LOG_LINES);
+
+/** A container must restart at least this often before its node counts as being in a crash loop. */
+const MIN_RESTARTS = 3;
+/**
+ * A node counts as crashing only after it has kept exiting for this share of the wait's timeout. Docker retries after
+ * 0.1 s, 0.2 s, 0.4 s and so on, so three restarts may pass in a second while an old process holds the port.
+ */
+const MIN_SHARE_OF_TIMEOUT = 0.1;
+
+interface RestartCountReading {
+  readonly restarts: number;
+  readonly readAtMs: number;
+}
+
+/** Detects nodes that exit after every start, so that a run does not wait for them until the timeout. */
+export class CrashLoopDetector {
+  readonly #firstReadings = new Map<string, RestartCountReading>();
+
+  /** Returns the first of these nodes that keeps crashing for a permanent reason; null if there is none. */
+  async findCrashingNode(
+    fleet: FleetOperations,
+    nodes: readonly ClusterNode[],
+    limitSeconds: number,
+  ): Promise<{ readonly node: ClusterNode; readonly problem: Problem } | null> {
+    for (const node of nodes) {
+      const exitCount = this.#countExits(node, limitSeconds);
+      if (exitCount === 0) continue;
+
+      const log = await fetchLog(fleet, node).catch(() => null);
+      // Reset the count if the exit may be temporary. For example, an FE exits while it cannot reach the other FEs.
+      if (log === null || exitMayBeTransient(log)) this.#firstReadings.delete(node.key);
+      else return { node, problem: crashLoopProblem(node, exitCount) };
+    }
+    return null;
+  }
+
+  /** Returns how often the node has exited during this wait; 0 while that may still be a slow start. */
+  #countExits({ key, container }: ClusterNode, limitSeconds: number): number {
+    if (container === null) return 0;
+
+    const now = performance.now();
+    const firstReading = this.#firstReadings.get(key);
+    // Start counting anew if Docker's restart count has dropped: the container was recreated or started by hand.
+    if (firstReading === undefined || container.restarts < firstReading.restarts) {
+      this.#firstReadings.set(key, { restarts: container.restarts, readAtMs: now });
+      return 0;
+    }
+
+    const exitCount = container.restarts - firstReading.restarts;
+    const hasLastedLongEnough = now - firstReading.readAtMs >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT;
+    return exitCount >= MIN_RESTARTS && hasLastedLongEnough ? exitCount : 0;
+  }
+}
+
+/**
+ * Detects FEs that have refused their metadata. Every further start does the same, so one failure suffices. After a
+ * failed join, the start script does not even exit again, but waits for a deploy.
+ */
+export class RefusedMetadataDetector {
+  /** Each FE's log is read once after each of its exits. */
+  readonly #verdicts = new Map<string, { readonly exit: string; readonly hasRefused: boolean }>();
+
+  /** Returns the first of these nodes that has refused its metadata; null if the wait can still end without them. */
+  async findRefusingFrontend(
+    fleet: Pick<FleetOperations, 'logs'>,
+    nodes: readonly ClusterNode[],
+    view: ClusterView,
+  ): Promise<{ readonly node: ClusterNode; readonly problem: Problem } | null> {
+    const refusing: FeNode[] = [];
+    for (const node of view.frontends.filter(frontend => nodes.includes(frontend)))
+      if (await this.#hasRefused(fleet, node)) refusing.push(node);
+
+    const [node] = refusing;
+    if (node === undefined || (view.rows === null && canElectLeaderWithout(view, refusing))) return null;
+
+    const message = `${node.key} has refused its metadata, so this run does not wait for it.`;
+    return { node, problem: { ...planProblem('E_NOT_READY', node.host.address, message, DIAGNOSE), step: 'wait' } };
+  }
+
+  async #hasRefused(fleet: Pick<FleetOperations, 'logs'>, node: FeNode): Promise<boolean> {
+    const { key, container } = node;
+    if (container === null || container.restarts === 0 || !isDown(node)) return false;
+
+    const exit = `${container.digest} ${container.restarts} ${container.started_at}`;
+    const verdict = this.#verdicts.get(key);
+    if (verdict?.exit === exit) return verdict.hasRefused;
+
+    const log = await fetchLog(fleet, node).catch(() => null);
+    if (log === null) return false;
+
+    const hasRefused = hasRefusedMetadata(log);
+    this.#verdicts.set(key, { exit, hasRefused });
+    return hasRefused;
+  }
+}
+
+function crashLoopProblem({ key, host, container }: ClusterNode, exitCount: number): Refusal {
+  const lastExit = container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`;
+  return {
+    code: 'E_NOT_READY',
+    host: host.address,
+    step: 'wait',
+    message: `${key} stops soon after each start: ${exitCount} times while this run waited for it${lastExit}.`,
+    blocks: 'run',
+    ...DIAGNOSE,
+  };
+}
+
+function nodeKindOf(service: ServiceName): 'fe' | 'be' | null {
+  if (isProxyOrMonitoringService(service)) return null;
+  return service === 'starrocks-fe' ? 'fe' : 'be';
+}
+
+/** Returns the nodes that a wait is for; none if it concerns the cluster as a whole. */
+export const nodesBeingWaitedFor = (
+  { hosts_to_observe, service }: Extract<PlannerDecision, { kind: 'wait' }>,
+  view: ClusterView,
+): ClusterNode[] =>
+  [...view.frontends, ...view.backends].filter(
+    node =>
+      hosts_to_observe.includes(node.host.address) && (service === null || node.service.kind === nodeKindOf(service)),
+  );
+
+/** Whether a wait is for the service of this step. A step without a service concerns its whole machine. */
+export const isWaitForStep = (wait: Extract<PlannerDecision, { kind: 'wait' }>, { host, service }: Step): boolean =>
+  host !== null &&
+  wait.hosts_to_observe.includes(host) &&
+  (wait.service === null || service === null || nodeKindOf(service) === nodeKindOf(wait.service));
+
+/** Number of nodes whose log is shown. */
+const MAX_NODES_SHOWN = 3;
+
+/** Adds details about these nodes to a problem: their state in StarRocks, containers, log lines and likely causes. */
+export async function addNodeDiagnosisToProblem(
+  fleet: Pick<FleetOperations, 'logs'>,
+  problem: Problem,
+  nodes: readonly ClusterNode[],
+  view: ClusterView,
+): Promise<Problem> {
+  const detail: string[] = [];
+  const causes: Advice[] = [];
+  for (const node of nodes.slice(0, MAX_NODES_SHOWN)) {
+    const row = node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
+    const state = node.container === null ? 'no container' : `${node.container.state}, ${node.container.health}`;
+
+    const log = await fetchLog(fleet, node).catch(() => '');
+    const diagnosis = diagnoseFromLog(view, node, log);
+    if (diagnosis !== null)
+      causes.push(anyOf(`${node.key}: ${diagnosis.cause}`, adviceAt(node.host.address, adviceOfDiagnosis(diagnosis))));
+
+    const lines = logExcerpt(log);
+    detail.push(`${node.key}: ${row}; container ${state}${lines.length > 0 ? LOG_EXCERPT_MARKER : ''}`, ...lines);
+  }
+
+  const clusterFailure = view.world.cluster.known ? '' : ` ${view.world.cluster.reason}.`;
+  const advice = causes.length === 0 ? null : anyOf(...causes, 'Then deploy again.');
+  return { ...problem, message: `${problem.message}${clusterFailure}`, ...advice, detail };
+}
+
+/** A cause from a log replaces the advice of a timeout. Adds the wait's own way on again, which any cause leaves open. */
+export const withAdviceOfWait = (problem: Problem, { advice }: Extract<PlannerDecision, { kind: 'wait' }>): Problem =>
+  advice === undefined || problem.hint?.includes(advice.hint) === true
+    ? problem
+    : { ...problem, hint: anyOf(problem.hint ?? null, advice).hint };
+
+interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
+  readonly readRunningJobs: (leader: string) => Promise<KnownOrUnknown<RunningJobs>>;
+  /** The total time that one run may spend waiting for StarRocks jobs. */
+  readonly totalWaitLimitMs: number;
+  /** Whether the run may restart nodes once `totalWaitLimitMs` is used up, even if jobs still run. */
+  readonly mayInterruptJobs: boolean;
+  readonly pollMs?: number;
+}
+
+/**
+ * Delays node restarts while StarRocks runs jobs that a restart would make start over, such as schema changes, loads
+ * and backups. All such waits of a run share one time limit.
+ */
+export class RunningJobWaiter {
+  readonly #options: JobWaiterOptions;
+  #remainingWaitMs: number;
+  #disturbedJobs: KnownOrUnknown<RunningJobs> | null = null;
+
+  constructor(options: JobWaiterOptions) {
+    this.#options = options;
+    this.#remainingWaitMs = options.totalWaitLimitMs;
+  }
+
+  /**
+   * Waits for running jobs that these steps would disturb. Returns true if it has waited, so that the caller observes
+   * the cluster again. Returns a problem if the steps must not start.
+   */
+  readonly waitBeforeSteps = async (steps: readonly Step[], view: ClusterView): Promise<boolean | Problem> => {
+    const { readRunningJobs, onProgress, signal, totalWaitLimitMs, mayInterruptJobs, pollMs = 2000 } = this.#options;
+    const leader = view.rows?.leader ?? null;
+    // No job can end while a recovery holds the writes back.
+    if (leader === null || view.request.intent === 'recover' || !disturbsJobs(steps, view)) return false;
+
+    let jobs = await readRunningJobs(leader);
+    if (areKnownToBeNone(jobs)) return false;
+
+    // A run that may interrupt jobs does not wait for a list that a leader with protected metrics never shows.
+    const stopsWaiting = this.#remainingWaitMs <= 0 || (mayInterruptJobs && !jobs.known);
+    if (stopsWaiting) {
+      if (!mayInterruptJobs) return jobsRunningProblem(jobs, totalWaitLimitMs / 1000);
+      this.#disturbedJobs = jobs;
+      return false;
+    }
+
+    while (!areKnownToBeNone(jobs) && this.#remainingWaitMs > 0 && !signal.aborted) {
+      onProgress({ host: null, service: null, activity: `waiting until these have finished: ${jobListText(jobs)}` });
+      const pollStartMs = performance.now();
+      await sleep(Math.min(pollMs, this.#remainingWaitMs));
+      jobs = await readRunningJobs(leader);
+      this.#remainingWaitMs -= performance.now() - pollStartMs;
+    }
+    return true;
+  };
+
+  /** A warning for the report that names the jobs that still ran when nodes were restarted; [] if there were none. */
+  get notes(): string[] {
+    if (this.#disturbedJobs === null) return [];
+    return [
+      `Nodes were restarted while these still ran: ${jobListText(this.#disturbedJobs)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
+    ];
+  }
+}
+
+const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number): Refusal => ({
+  code: 'E_JOBS_RUNNING',
+  host: null,
+  step: 'wait',
+  message: `Nodes were not restarted, because these still ran after ${seconds} s: ${jobListText(jobs)}.`,
+  blocks: 'run',
+  ...anyOf(
+    way`${waiting('wait until they have finished')} and ${DEPLOY} again,`,
+    way`or raise ${yamlKey('timeouts.jobs')}.`,
+    singleWay(
+      { edit: 'set', key: 'interrupt_jobs', value: true },
+      'To restart nodes anyway, remove `interrupt_jobs: false` from cluster.yaml.',
+    ),
+  ),
+});
+
+const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;
+
+const jobListText = (jobs: KnownOrUnknown<RunningJobs>): string =>
+  jobs.known
+    ? [...jobs.value].map(([kind, count]) => plural(count, kind)).join(', ')
+    : `any jobs that the leader did not show (${jobs.reason})`;
+
+/** Whether the steps would disturb running StarRocks jobs: they stop a live BE, which runs jobs, or the leader FE. */
+function disturbsJobs(steps: readonly Step[], view: ClusterView): boolean {
+  const stops = stoppedNodes(steps.flatMap(step => step.operations));
+  const backends = allBackends(view).filter(node => !holdsNoTablets(node));
+  const leaders = allFrontends(view).filter(node => node.host.address === view.rows?.leader);
+  return [...backends, ...leaders].some(node => stops.has(node.key) && node.row !== null && !isDown(node));
+}

@@ -1,0 +1,48 @@
+/** Reads the clock for the planner, which learns only whether the restart window is closed. */
+import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
+import { openingForRollout, presentOpening } from '../../base/window-times.ts';
+import { expectedPlanSeconds, planInOpenWindow, withClosedWindow } from '../../planner/plan/window-plan.ts';
+import type { RunRequest } from '../../planner/world/cluster-view.ts';
+import type { World } from '../../planner/world/world.ts';
+import type { RunOptions } from '../run-state.ts';
+
+/**
+ * No scheduler starts on the minute. A scheduled run that is at most this late counts the whole window, or a rollout that
+ * nearly fills the window would never begin.
+ */
+const SCHEDULER_DELAY_MS = 15 * 60_000;
+
+/** Returns the window that holds for this run; undefined for a repair command, and for a person's override. */
+export const windowOfRun = ({ desired, request, windowUse }: RunOptions): string | undefined =>
+  request.intent === 'converge' && windowUse !== 'ignore' ? desired.cluster.restart_window : undefined;
+
+/** Closes the window for the whole run, unless its rollout may begin now. */
+export function withWindowDecided(options: RunOptions, world: World, nowMs = Date.now()): RunOptions {
+  const window = windowOfRun(options);
+  if (window === undefined || mayRolloutBegin(options, window, world, nowMs)) return options;
+  return { ...options, request: withClosedWindow(options.request) };
+}
+
+function mayRolloutBegin(options: RunOptions, window: string, world: World, nowMs: number): boolean {
+  const { mode, desired, request, windowUse } = options;
+
+  // A change is on time until its window has closed, so a drift check always sets it apart.
+  const opening = presentOpening(window, nowMs);
+  if (opening === null || VERB_DESCRIPTIONS[mode].watchesDrift) return false;
+
+  const isOnSchedule = windowUse === 'only-waiting' && nowMs - opening.opensAtMs <= SCHEDULER_DELAY_MS;
+  const rolloutMs = expectedPlanSeconds(planInOpenWindow(desired.cluster, world, request)) * 1000;
+  const chosen = openingForRollout(window, isOnSchedule ? opening.opensAtMs : nowMs, rolloutMs);
+  return chosen !== null && chosen.opensAtMs <= nowMs;
+}
+
+/** Returns a function that gives the request for the next wave. The window stays closed once it has closed. */
+export function requestAtEachWave(options: RunOptions, readClock = Date.now): () => RunRequest {
+  const { request } = options;
+  const window = windowOfRun(options);
+  if (window === undefined) return () => request;
+
+  const closesAtMs = presentOpening(window, readClock())?.closesAtMs ?? 0;
+  const closedRequest = withClosedWindow(request);
+  return () => (readClock() < closesAtMs ? request : closedRequest);
+}

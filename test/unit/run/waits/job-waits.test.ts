@@ -1,0 +1,94 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { buildView } from '#deploy/planner/world/cluster-view.ts';
+import { countJobsInMetrics } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import { RunningJobWaiter } from '#deploy/run/waits/waits.ts';
+import { cluster, deployed, everything, meets } from '../../planner/plan/worlds.ts';
+
+const none = new Map<string, number>();
+const [before, after] = [cluster([{}, {}, {}]), cluster([{ fe_conf: 'x' }, { fe_conf: 'x', be_conf: 'x' }, {}])];
+const { waves } = makePlan(after, meets(after, deployed(before)), everything);
+const [, backends, follower, leader] = waves;
+
+/** Asks before this wave, twice, while the answers are those; the last one stays. */
+async function waits(
+  wave: (typeof waves)[number] | undefined,
+  answers: readonly (typeof none | 'unread')[],
+  limitMs = 60_000,
+  mayInterrupt = true,
+) {
+  if (wave === undefined) throw new Error('no such wave');
+  const told: (string | null)[] = [];
+  let asked = 0;
+  const jobs = new RunningJobWaiter({
+    totalWaitLimitMs: limitMs,
+    mayInterruptJobs: mayInterrupt,
+    pollMs: 5,
+    signal: new AbortController().signal,
+    readRunningJobs: async () => {
+      const answer = answers[Math.min(asked++, answers.length - 1)] ?? none;
+      return answer === 'unread' ? unknownWithReason('no answer') : knownValue(answer);
+    },
+    onProgress: ({ activity }) => void told.push(activity),
+  });
+  const progress = { started_nodes: {}, unhealthy_tablets_before: 0 };
+  const v = buildView({ desired: after, world: wave.worldBefore, request: everything, progress });
+  const waited = [await jobs.waitBeforeSteps(wave.steps, v), await jobs.waitBeforeSteps(wave.steps, v)];
+  return { waited, asked, told, notes: jobs.notes };
+}
+
+it('a run waits for StarRocks jobs to finish before it restarts a BE or the leader, but not before a follower', async () => {
+  const answers = [new Map([['load', 2]]), new Map([['load', 1]]), none];
+  const doing = (jobs: string) => `waiting until these have finished: ${jobs}`;
+  for (const wave of [backends, leader]) {
+    const told = [doing('2 loads'), doing('1 load')];
+    expect(await waits(wave, answers)).toEqual({ waited: [true, false], asked: 4, told, notes: [] });
+  }
+  expect(await waits(follower, answers)).toEqual({ waited: [false, false], asked: 0, told: [], notes: [] });
+});
+
+it('a run continues when the wait for StarRocks jobs times out, and names the jobs that still run', async () => {
+  const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20);
+  expect([waited, notes]).toEqual([
+    [true, false],
+    [expect.stringContaining('while these still ran: 1 schema change.')],
+  ]);
+});
+
+it('a run fails when the wait for StarRocks jobs times out, if cluster.yaml forbids interrupting jobs', async () => {
+  const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20, false);
+  expect(waited).toMatchObject([true, { code: 'E_JOBS_RUNNING', message: expect.stringContaining('1 schema change') }]);
+  expect(notes).toEqual([]);
+});
+
+it('running jobs are counted from the metrics of a real leader, with and without the label is_leader', () => {
+  const metrics = readFileSync('test/stand-in/transcripts/4.1/metrics-fe-leader.txt', 'utf8');
+  expect(countJobsInMetrics(metrics)).toEqual(none);
+  const busy = metrics
+    .replace('type="SCHEMA_CHANGE", state="running"} 0', 'type="SCHEMA_CHANGE", state="running"} 3')
+    .replace('type="BROKER", state="LOADING"} 0', 'type="BROKER", state="LOADING"} 2')
+    .replace('type="SPARK", state="ETL"} 0', 'type="SPARK", state="ETL"} 1')
+    .replace('type="INSERT", state="LOADING"} 0', 'type="INSERT", state="LOADING"} 9')
+    // It also counts backups that failed long ago.
+    .replace('unfinished_backup_job 0', 'unfinished_backup_job 1');
+  const counted = new Map([
+    ['load', 3],
+    ['schema change', 3],
+  ]);
+  expect(countJobsInMetrics(busy)).toEqual(counted);
+  expect(countJobsInMetrics(busy.replaceAll('is_leader="true", ', ''))).toEqual(counted);
+});
+
+it('with `interrupt_jobs: false`, no node restarts while it is unknown whether jobs run', async () => {
+  expect((await waits(backends, ['unread'], 20, false)).waited).toMatchObject([true, { code: 'E_JOBS_RUNNING' }]);
+  expect((await waits(backends, ['unread', none], 60_000, false)).waited).toEqual([true, false]);
+});
+
+it('a run that may interrupt jobs goes on if it cannot read them, and says so', async () => {
+  expect(await waits(backends, ['unread'])).toMatchObject({
+    waited: [false, false],
+    notes: [expect.stringContaining('no answer')],
+  });
+});
