@@ -3,23 +3,31 @@ import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { escapeMarkdown } from './markdown.ts';
 
 /** Whether the address at this index is a whole word: `10.0.0.1` is in `10.0.0.1:9030`, but not in `10.0.0.12`. */
-function isWholeAddress(text: string, address: string, at: number): boolean {
-  const before = text.charAt(at - 1);
-  const after = text.slice(at + address.length, at + address.length + 2);
+function isWholeAddress(text: string, address: string, index: number): boolean {
+  const before = text.charAt(index - 1);
+  const after = text.slice(index + address.length, index + address.length + 2);
   if (/[\w.-]/.test(before) || /^[.-]?\w/.test(after)) return false;
+
   return !isIpv6(address) || (before !== ':' && !/^:[\w:]/.test(after));
 }
 
 /** Returns where a text first names an address; -1 if it does not. */
 export function indexOfAddress(text: string, address: string): number {
-  for (let at = text.indexOf(address); at >= 0 && at < text.length; at = text.indexOf(address, at + 1))
-    if (isWholeAddress(text, address, at)) return at;
+  let index = text.indexOf(address);
+  while (index >= 0 && index < text.length) {
+    if (isWholeAddress(text, address, index)) return index;
+    index = text.indexOf(address, index + 1);
+  }
+
   return -1;
 }
 
-/** Replaces each whole occurrence of an address. @param by gets its index, and returns the replacement */
-export const replaceAddress = (text: string, address: string, by: (at: number) => string): string =>
-  text.replaceAll(address, (_, at) => (isWholeAddress(text, address, at) ? by(at) : address));
+/**
+ * Replaces each whole occurrence of an address.
+ * @param replacementAt gets the index of an occurrence, and returns its replacement
+ */
+export const replaceAddress = (text: string, address: string, replacementAt: (index: number) => string): string =>
+  text.replaceAll(address, (_, index) => (isWholeAddress(text, address, index) ? replacementAt(index) : address));
 
 /** Removes an address from a text, so that texts about different machines can be compared. */
 export const removeAddressFromText = (text: string, address: string): string => replaceAddress(text, address, () => '');
@@ -46,6 +54,7 @@ export function addressRanges(
     if (range !== undefined && isNextAddress(range.at(-1) ?? '', address)) range.push(address);
     else ranges.push([address]);
   }
+
   return ranges.map(range => {
     const last = range.length === 1 ? '' : `–${ADDRESS_PARTS.exec(range.at(-1) ?? '')?.[2]}`;
     return { text: `${range[0]}${last}`, addressCount: range.length };
@@ -58,7 +67,8 @@ export const addressRangesAsMarkdown = (addresses: readonly string[]): string =>
 
 function isNextAddress(before: string, after: string): boolean {
   const [, network, last] = ADDRESS_PARTS.exec(before) ?? [];
-  const [, sameNetwork, next] = ADDRESS_PARTS.exec(after) ?? [];
-  const number = (text = ''): number => Number.parseInt(text, isIpv6(before) ? 16 : 10);
-  return network !== undefined && network === sameNetwork && number(last) + 1 === number(next);
+  const [, nextNetwork, next] = ADDRESS_PARTS.exec(after) ?? [];
+
+  const parseNumber = (text = ''): number => Number.parseInt(text, isIpv6(before) ? 16 : 10);
+  return network !== undefined && network === nextNetwork && parseNumber(last) + 1 === parseNumber(next);
 }

@@ -19,7 +19,7 @@ interface RecordWithoutEnd extends AuditRecord {
 /** A record with the machines of its run. */
 export type StoredRecord = RecordWithoutEnd & { readonly hosts: readonly string[] };
 
-/** Is the same for all copies of a run's record. */
+/** Returns a key that is the same for all copies of a run's record. */
 export const runKey = ({ started, run }: AuditRecord): string => `${started} ${run}`;
 
 /** Whether the run did not use the planner. */
@@ -33,6 +33,7 @@ export function auditRecord(report: RunReport, repository: string, before: World
   const reasons = report.waves
     .flatMap(wave => wave.steps)
     .flatMap(({ action, reason }) => (RESTART_ACTIONS.has(action) && reason !== REQUESTED_REASON ? reason : []));
+
   return {
     format: 1,
     cluster: report.cluster,
@@ -73,17 +74,19 @@ const crashNotes = (before: World | null): string[] =>
     containers.flatMap(({ service, restarts }) => {
       const exit = recent_exits?.[service];
       if (exit === undefined) return [];
-      return `Before this run, Docker had restarted ${service} on ${address} ${plural(restarts, 'time')}. ${exit.kernel_line ?? ''}`.trimEnd();
+
+      const sentence = `Before this run, Docker had restarted ${service} on ${address} ${plural(restarts, 'time')}.`;
+      return `${sentence} ${exit.kernel_line ?? ''}`.trimEnd();
     }),
   );
 
 /** Returns the record of a command that has no report. */
 export const commandRecord = (
-  own: Pick<AuditRecord, 'cluster' | 'mode' | 'outcome' | 'started' | 'ended' | 'steps'>,
+  fields: Pick<AuditRecord, 'cluster' | 'mode' | 'outcome' | 'started' | 'ended' | 'steps'>,
   { run, actor, repository, commit }: RunProvenance,
 ): AuditRecord => ({
   format: 1,
-  ...own,
+  ...fields,
   run,
   actor: actor || null,
   repository,
@@ -99,6 +102,7 @@ export const commandRecord = (
 export function recordOfOpenRun(cluster: string, open: OpenRun, state: UnfinishedRun['state']): RecordWithoutEnd {
   const { mode, started, updated, subject, authorization, changed_hosts } = open;
   const steps = open.last_steps.map(title => ({ title, outcome: 'running', started: updated, ended: null }));
+
   return {
     ...commandRecord(
       { cluster, mode, outcome: 'started', started, ended: updated, steps },
@@ -117,12 +121,13 @@ export function recordOfOpenRun(cluster: string, open: OpenRun, state: Unfinishe
 
 /** Returns the record with which a task begins. The record of its end replaces it. */
 export function recordOfBegunTask(
-  own: Pick<AuditRecord, 'cluster' | 'mode' | 'started'>,
+  fields: Pick<AuditRecord, 'cluster' | 'mode' | 'started'>,
   firstStep: string,
   provenance: RunProvenance,
 ): AuditRecord {
-  const steps = [{ title: firstStep, outcome: 'running', started: own.started, ended: null }];
-  return commandRecord({ ...own, outcome: 'started', ended: own.started, steps }, provenance);
+  const steps = [{ title: firstStep, outcome: 'running', started: fields.started, ended: null }];
+
+  return commandRecord({ ...fields, outcome: 'started', ended: fields.started, steps }, provenance);
 }
 
 /** Returns how a run has ended, or how far it has come. */
@@ -135,41 +140,37 @@ export const personOfRun = ({ actor, run }: AuditRecord): string =>
 /** Says in one clause what a run was to change. Without a headline, its rows and its steps tell that. */
 export function changeOfRun({ headline, mode, steps, before, after, hosts }: StoredRecord): string {
   if (headline !== undefined) return headline;
-  const [from, to] = [before, after].map(({ frontends, backends }) => {
-    const releases = [...frontends, ...backends].flatMap(row => row['Version']?.match(/^\d+\.\d+\.\d+/) ?? []);
-    return [...new Set(releases)].sort().join(' and ');
-  });
+
+  const from = releasesInRows(before);
+  const to = releasesInRows(after);
   if (from && to && from !== to) return `StarRocks ${from} → ${to}`;
+
   const titles = [...new Set(steps.flatMap(({ title, started }) => (started === null ? [] : title)))];
   // The first steps of a deploy only prepare it.
   const text = titles.length > 2 ? `${titles.length} steps, the last: ${titles.at(-1)}` : titles.join(', ');
-  return text === '' || mode === 'exec' || mode === 'doctor'
-    ? `${abbreviateList(titles, 2) || mode} on ${addressRangeText(hosts)}`
-    : text;
+  const needsHosts = text === '' || mode === 'exec' || mode === 'doctor';
+  return needsHosts ? `${abbreviateList(titles, 2) || mode} on ${addressRangeText(hosts)}` : text;
+}
+
+/** Returns the releases that the rows show, such as `3.3.18 and 3.4.9`; '' if they show none. */
+function releasesInRows({ frontends, backends }: AuditRecord['before']): string {
+  const releases = [...frontends, ...backends].flatMap(row => row['Version']?.match(/^\d+\.\d+\.\d+/) ?? []);
+  return [...new Set(releases)].sort().join(' and ');
 }
 
 /** Formats the audit record of one run for a terminal: who did what and why, and which machines store the record. */
 export function auditRecordText(run: StoredRecord): string {
-  const {
-    started,
-    mode,
-    actor,
-    run: where,
-    commit,
-    uncommitted,
-    why,
-    steps,
-    hosts,
-    problems,
-    notes = [],
-    interruption,
-  } = run;
-  // For a run that was started in a terminal, `where` is `user@machine`, so do not print the user twice.
-  const from = where?.startsWith(`${actor}@`) === true ? [where] : [actor, where].filter(Boolean);
-  const changes = uncommitted === true ? ' and changes that were not committed' : '';
+  const { started, mode, actor, commit, why, steps, hosts, problems, notes = [], interruption } = run;
+
+  // For a run that was started in a terminal, `place` is `user@machine`, so do not print the user twice.
+  const place = run.run;
+  const origin = place?.startsWith(`${actor}@`) === true ? [place] : [actor, place].filter(Boolean);
+  const changes = run.uncommitted === true ? ' and changes that were not committed' : '';
+  const commitText = commit === null ? '' : `, commit ${commit.slice(0, 12)}${changes}`;
+
   const lines = [
     `${started.slice(0, 19).replace('T', ' ')} UTC  ${mode}: ${outcomeOfRun(run)}`,
-    `  by ${from.join(', ') || 'somebody'}${commit === null ? '' : `, commit ${commit.slice(0, 12)}${changes}`}`,
+    `  by ${origin.join(', ') || 'somebody'}${commitText}`,
     ...(run.authorization === undefined ? [] : [`  ${run.authorization}`]),
     ...(why === null ? [] : [`  why: ${why}`]),
     ...(run.subject === undefined ? [] : [`  commit: ${run.subject}`]),

@@ -19,7 +19,7 @@ interface CheckOutcome {
  * cluster.yaml, because that is the file that people edit.
  */
 export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clusterFile: string): Annotation[] {
-  const lines = diagnostics.map(
+  const annotations = diagnostics.map(
     ({ severity: level, code, message, hint, file, line, endLine, column, endColumn }): Annotation => ({
       level,
       title: code,
@@ -31,7 +31,8 @@ export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clu
       ...(line === endLine ? { startColumn: column, endColumn } : {}),
     }),
   );
-  if (differences.length === 0) return limitAnnotations(lines);
+  if (differences.length === 0) return limitAnnotations(annotations);
+
   const names = differences.map(({ path }) => shortenText(path, 500));
   return limitAnnotations([
     {
@@ -44,7 +45,7 @@ export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clu
       startLine: 1,
       endLine: 1,
     },
-    ...lines,
+    ...annotations,
   ]);
 }
 
@@ -55,13 +56,15 @@ export function checkSummary(
   out: string,
 ): string {
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
-  const told = diagnostics.map(({ severity, code, file, line, column, message, hint }) =>
+  const items = diagnostics.map(({ severity, code, file, line, column, message, hint }) =>
     noteAsListItem(newNote({ severity, places: [`${file}:${line}:${column}`], code, message, hint })),
   );
+
   if (errors.length > 0) {
-    return [`## ❌ ${escapeMarkdown(clusterFile)} has ${plural(errors.length, 'error')}`, '', ...told, ''].join('\n');
+    return [`## ❌ ${escapeMarkdown(clusterFile)} has ${plural(errors.length, 'error')}`, '', ...items, ''].join('\n');
   }
-  if (differences.length === 0) return [`## ✅ ${escapeMarkdown(out)} is fresh`, '', ...told, ''].join('\n');
+  if (differences.length === 0) return [`## ✅ ${escapeMarkdown(out)} is fresh`, '', ...items, ''].join('\n');
+
   const paths = differences.map(({ path, kind }) => `- ${escapeMarkdown(`${out}/${path}`)}: ${kind}`);
   return [
     `## ❌ ${escapeMarkdown(out)} does not match ${escapeMarkdown(clusterFile)}`,
@@ -70,7 +73,7 @@ export function checkSummary(
     '',
     ...codeFence([spellCommand('compile')]),
     '',
-    ...told,
+    ...items,
     ...paths.slice(0, MAX_PATHS),
     ...(paths.length > MAX_PATHS ? [`- … and ${paths.length - MAX_PATHS} more`] : []),
     '',

@@ -17,7 +17,10 @@ import { type ColourMode, styledText, wrapText } from './terminal-text.ts';
 /**
  * Placeholder values of `host` for checks of the local checkout and of the GitHub repository, which have no machine.
  */
-export const [HERE, GITHUB] = ['here', 'GitHub'] as const;
+export const HERE = 'here';
+export const GITHUB = 'GitHub';
+
+const isOfMachine = ({ host }: Pick<MachineCheck, 'host'>): boolean => host !== HERE && host !== GITHUB;
 
 /** The result of a check, with the changes that `doctor --fix` would make if it has a safe fix. */
 export interface DoctorCheck extends MachineCheck {
@@ -31,17 +34,18 @@ const LEVEL_LABELS: Record<CheckLevel, string> = {
   unknown: '?      ',
 };
 
-const checkLine = (level: CheckLevel, hosts: readonly string[], what: string): string =>
-  escapeControlCharacters(`${LEVEL_LABELS[level]} ${hosts.join(', ')}  ${what}`);
+const checkLine = (level: CheckLevel, hosts: readonly string[], text: string): string =>
+  escapeControlCharacters(`${LEVEL_LABELS[level]} ${hosts.join(', ')}  ${text}`);
 
 /** Returns lines that count the passed checks per machine. Listing each passed check would bury the failed ones. */
-export function passedCheckLines(all: readonly MachineCheck[]): string[] {
-  const hosts = new Map<string, number>();
-  for (const { host, level } of all) hosts.set(host, (hosts.get(host) ?? 0) + Number(level === 'ok'));
-  const counts = [...new Set(hosts.values())].filter(count => count > 0);
+export function passedCheckLines(checks: readonly MachineCheck[]): string[] {
+  const passedByHost = new Map<string, number>();
+  for (const { host, level } of checks) passedByHost.set(host, (passedByHost.get(host) ?? 0) + Number(level === 'ok'));
+
+  const counts = [...new Set(passedByHost.values())].filter(count => count > 0);
   return counts.map(count => {
-    const alike = [...hosts].flatMap(([host, well]) => (well === count ? [host] : []));
-    return checkLine('ok', alike, `${plural(count, 'check')}${alike.length > 1 ? ' each' : ''}`);
+    const hosts = [...passedByHost].flatMap(([host, passed]) => (passed === count ? [host] : []));
+    return checkLine('ok', hosts, `${plural(count, 'check')}${hosts.length > 1 ? ' each' : ''}`);
   });
 }
 
@@ -53,12 +57,18 @@ interface CheckGroup {
   readonly resultSentence: string;
 }
 
-function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
-  const same = groupBy(all, one => JSON.stringify([one.check, one.level, seenWithoutAddress(one), one.fix]));
-  return [...same.values()].map(([one, ...more]) => {
-    const seen = more.length === 0 ? one.seen : seenWithoutAddress(one);
-    const text = seenWithoutAddress(one) === one.seen ? `${one.check}: ${seen}` : seen;
-    return { firstCheck: one, hosts: [one, ...more].map(({ host }) => host), resultSentence: text };
+function groupChecks(checks: readonly DoctorCheck[]): CheckGroup[] {
+  const groups = groupBy(checks, check =>
+    JSON.stringify([check.check, check.level, seenWithoutAddress(check), check.fix]),
+  );
+
+  return [...groups.values()].map(group => {
+    const [firstCheck] = group;
+    const neutralText = seenWithoutAddress(firstCheck);
+    const mentionsMachine = neutralText !== firstCheck.seen;
+    const seen = group.length === 1 ? firstCheck.seen : neutralText;
+    const resultSentence = mentionsMachine ? seen : `${firstCheck.check}: ${seen}`;
+    return { firstCheck, hosts: group.map(({ host }) => host), resultSentence };
   });
 }
 
@@ -66,22 +76,26 @@ function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
  * Returns the detailed output of `doctor`: every local and GitHub check, and each machine check that did not pass.
  * Machines with the same result share a line. The fixes for kernel settings are merged into one shell command.
  */
-export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
-  const told = all.filter(({ level, host }) => level !== 'ok' || host === HERE || host === GITHUB);
-  const settings = new Map<string, MachineChange[]>();
-  const found = groupChecks(told).flatMap(({ firstCheck: one, hosts, resultSentence }) => {
-    const head = checkLine(one.level, hosts, resultSentence);
-    const { changes = [], fix } = one;
-    if (fixLines(fix).length === 0) return [head];
-    if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0) return [head, ...fixLines(fix)];
-    settings.set(hosts.join(', '), [...(settings.get(hosts.join(', ')) ?? []), ...changes]);
-    return [head];
-  });
-  const blocks = [...settings].flatMap(([hosts, changes]) => [
+export function detailedCheckLines(checks: readonly DoctorCheck[]): string[] {
+  const shownChecks = checks.filter(check => check.level !== 'ok' || !isOfMachine(check));
+
+  const lines: string[] = [];
+  const settingsByHosts = new Map<string, MachineChange[]>();
+  for (const { firstCheck, hosts, resultSentence } of groupChecks(shownChecks)) {
+    const { level, changes = [], fix } = firstCheck;
+    lines.push(checkLine(level, hosts, resultSentence));
+    if (fixLines(fix).length === 0) continue;
+
+    const changesOnlySettings = changes.length > 0 && changes.every(({ kind }) => kind === 'setting');
+    if (changesOnlySettings) appendTo(settingsByHosts, hosts.join(', '), ...changes);
+    else lines.push(...fixLines(fix));
+  }
+
+  const settingLines = [...settingsByHosts].flatMap(([hosts, changes]) => [
     `        ${hosts}  all these settings at once:`,
     ...shellCommandOfChanges(changes).split('\n').map(escapeControlCharacters),
   ]);
-  return [...found, ...blocks];
+  return [...lines, ...settingLines];
 }
 
 function fixLines({ todo, command }: CheckFix): string[] {
@@ -90,21 +104,26 @@ function fixLines({ todo, command }: CheckFix): string[] {
 
 /** Replaces the address by "the machine", so that one sentence fits several machines. */
 function seenWithoutAddress({ host, seen }: MachineCheck): string {
-  if (host === HERE || host === GITHUB) return seen;
-  return replaceAddress(seen, host, at => {
+  if (!isOfMachine({ host })) return seen;
+
+  return replaceAddress(seen, host, index => {
     // Keep an IPv6 address in brackets, such as `[fd00::1]:9030`, because a port follows it.
-    if (seen[at - 1] === '[') return host;
-    return at === 0 ? 'The machine' : 'the machine';
+    if (seen[index - 1] === '[') return host;
+    return index === 0 ? 'The machine' : 'the machine';
   });
 }
 
 /** Counts all checks, and those that failed, warned or had no answer. */
-export function checksSummary(all: readonly MachineCheck[]): string {
-  const count = (level: CheckLevel) => all.filter(one => one.level === level).length;
-  const hosts = new Set(all.filter(({ host }) => host !== HERE && host !== GITHUB).map(({ host }) => host)).size;
-  const looked =
-    hosts === 0 ? 'this checkout; no machine was checked' : `this checkout and ${plural(hosts, 'machine')}`;
-  return `${plural(all.length, 'check')} of ${looked}: ${count('fail')} to fix, ${count('warn')} to consider, ${count('unknown')} not known.`;
+export function checksSummary(checks: readonly MachineCheck[]): string {
+  const count = (level: CheckLevel) => checks.filter(check => check.level === level).length;
+  const machineCount = new Set(checks.filter(isOfMachine).map(({ host }) => host)).size;
+
+  const scope =
+    machineCount === 0
+      ? 'this checkout; no machine was checked'
+      : `this checkout and ${plural(machineCount, 'machine')}`;
+  const results = `${count('fail')} to fix, ${count('warn')} to consider, ${count('unknown')} not known`;
+  return `${plural(checks.length, 'check')} of ${scope}: ${results}.`;
 }
 
 /** The number of lines that check results may take, so that the output fits on a 24-line terminal. */
@@ -116,32 +135,41 @@ const MESSAGE_LINES = 3;
  * Renders the results of `doctor` to fit on one screen: failed checks first, then warnings.
  * @param next lines to print below the results, such as the commands to run next
  */
-export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly string[], colour: ColourMode): string {
-  const wrong = groupChecks(all.filter(({ level }) => level === 'fail' || level === 'warn'));
+export function renderDoctorSummary(
+  checks: readonly DoctorCheck[],
+  next: readonly string[],
+  colour: ColourMode,
+): string {
+  const hasFailed = ({ firstCheck }: CheckGroup): boolean => firstCheck.level === 'fail';
+  const troubles = groupChecks(checks.filter(({ level }) => level === 'fail' || level === 'warn'));
+
   // Leave out warnings that `--fix` can repair, because `--fix` lists its changes itself.
-  const told = wrong.filter(({ firstCheck: one }) => one.level === 'fail' || one.changes === undefined);
-  const notes = told
-    .toSorted((a, b) => Number(b.firstCheck.level === 'fail') - Number(a.firstCheck.level === 'fail'))
-    .map(result => renderNoteForTerminal(checkNote(result), colour, MESSAGE_LINES));
+  const notes = troubles
+    .filter(group => hasFailed(group) || group.firstCheck.changes === undefined)
+    .toSorted((a, b) => Number(hasFailed(b)) - Number(hasFailed(a)))
+    .map(group => renderNoteForTerminal(checkNote(group), colour, MESSAGE_LINES));
   const { lines, omissionNotice } = fitNotesToScreen(notes, RESULT_LINES);
-  const needed = wrong.filter(({ firstCheck: one }) => one.level === 'fail').length;
-  const answer = needed === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(needed, 'thing')} first.`;
-  const more = `${omissionNotice}--details shows all ${all.length} checks, with commands.`;
+
+  const failures = troubles.filter(hasFailed).length;
+  const answer =
+    failures === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(failures, 'thing')} first.`;
+  const footer = `${omissionNotice}--details shows all ${checks.length} checks, with commands.`;
+
   return [
-    ...wrapText(answer, 0).map(line => styledText(colour, needed === 0 ? 'bold' : 'red', line)),
+    ...wrapText(answer, 0).map(line => styledText(colour, failures === 0 ? 'bold' : 'red', line)),
     ...(lines.length === 0 ? [] : ['', ...lines]),
     '',
     ...next,
-    styledText(colour, 'dim', more),
+    styledText(colour, 'dim', footer),
   ].join('\n');
 }
 
 /** Turns a check into a note. Includes the repair command only for a failed check that `--fix` cannot repair. */
-function checkNote({ firstCheck: one, hosts, resultSentence }: CheckGroup): Note {
-  const { todo, command } = one.level === 'fail' && one.changes === undefined ? one.fix : NO_FIX;
+function checkNote({ firstCheck: check, hosts, resultSentence }: CheckGroup): Note {
+  const { todo, command } = check.level === 'fail' && check.changes === undefined ? check.fix : NO_FIX;
   return newNote({
-    severity: one.level === 'fail' ? 'error' : 'warning',
-    places: one.host === HERE ? [] : hosts,
+    severity: check.level === 'fail' ? 'error' : 'warning',
+    places: check.host === HERE ? [] : hosts,
     message: resultSentence,
     hint: todo,
     command,
@@ -155,35 +183,45 @@ export interface AutoFixableCheck {
 }
 
 /** Returns the failed checks of one machine that `doctor --fix` can fix without harming anything else there. */
-export const autoFixableChecksOfHost = (host: string, all: readonly ConditionResult[]): AutoFixableCheck[] =>
-  all.flatMap(found => (found.changes === undefined ? [] : [{ host, result: { ...found, changes: found.changes } }]));
+export const autoFixableChecksOfHost = (host: string, results: readonly ConditionResult[]): AutoFixableCheck[] =>
+  results.flatMap(result =>
+    result.changes === undefined ? [] : [{ host, result: { ...result, changes: result.changes } }],
+  );
 
 /** Lists the changes that the user is asked to confirm. A change names its machines unless it is for all of them. */
-export function proposedFixLines(all: readonly AutoFixableCheck[]): string[] {
-  const machines = addressRangeText(hostsToPrepare(all));
-  const lines = new Map<string, string[]>();
-  const settings = new Map<string, string[]>();
-  for (const { host, result } of all) {
-    for (const one of result.changes)
-      if (one.kind === 'setting') appendTo(settings, `${one.name} = ${one.value}`, host);
-    if (result.changes.some(({ kind }) => kind !== 'setting')) appendTo(lines, result.todo, host);
-    if (result.alsoDoes !== undefined) appendTo(lines, result.alsoDoes, host);
+export function proposedFixLines(checks: readonly AutoFixableCheck[]): string[] {
+  const hostsByTask = new Map<string, string[]>();
+  const hostsBySetting = new Map<string, string[]>();
+  for (const { host, result } of checks) {
+    for (const change of result.changes)
+      if (change.kind === 'setting') appendTo(hostsBySetting, `${change.name} = ${change.value}`, host);
+    if (result.changes.some(({ kind }) => kind !== 'setting')) appendTo(hostsByTask, result.todo, host);
+    if (result.alsoDoes !== undefined) appendTo(hostsByTask, result.alsoDoes, host);
   }
-  const alike = new Map<string, string[]>();
-  for (const [text, hosts] of settings) appendTo(alike, addressRangeText(hosts), text);
-  const changes = all.flatMap(({ result }) => result.changes);
-  const files = new Set(
-    changes.flatMap(change => (change.kind === 'setting' ? SYSCTL_FILE : 'path' in change ? change.path : [])),
-  );
-  const where = (range: string): string => (range === machines ? '' : ` (${range})`);
+
+  const settingsByRange = new Map<string, string[]>();
+  for (const [setting, hosts] of hostsBySetting) appendTo(settingsByRange, addressRangeText(hosts), setting);
+
+  const files = new Set(checks.flatMap(({ result }) => result.changes).flatMap(filesWrittenBy));
+  const wholeRange = addressRangeText(hostsToPrepare(checks));
+  const rangeSuffix = (range: string): string => (range === wholeRange ? '' : ` (${range})`);
+
   return [
-    ...[...lines].map(([text, hosts]) => `${text}${where(addressRangeText(hosts))}`),
-    ...[...alike].map(([range, texts]) => `Kernel settings: ${texts.join(', ')}${where(range)}`),
+    ...[...hostsByTask].map(([task, hosts]) => `${task}${rangeSuffix(addressRangeText(hosts))}`),
+    ...[...settingsByRange].map(([range, settings]) => `Kernel settings: ${settings.join(', ')}${rangeSuffix(range)}`),
     ...(files.size === 0 ? [] : [`For that, write ${[...files].join(', ')}`]),
   ].flatMap(text => renderNoteForTerminal(noticeNote(text), 'never'));
 }
 
-const appendTo = (to: Map<string, string[]>, key: string, value: string): void =>
-  void to.set(key, [...(to.get(key) ?? []), value]);
+function filesWrittenBy(change: MachineChange): string[] {
+  if (change.kind === 'setting') return [SYSCTL_FILE];
+  return 'path' in change ? [change.path] : [];
+}
 
-export const hostsToPrepare = (all: readonly AutoFixableCheck[]): string[] => [...new Set(all.map(({ host }) => host))];
+function appendTo<Value>(lists: Map<string, Value[]>, key: string, ...values: readonly Value[]): void {
+  lists.set(key, [...(lists.get(key) ?? []), ...values]);
+}
+
+export const hostsToPrepare = (checks: readonly AutoFixableCheck[]): string[] => [
+  ...new Set(checks.map(({ host }) => host)),
+];

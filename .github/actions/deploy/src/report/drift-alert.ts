@@ -49,34 +49,44 @@ export function driftIssueWithAlert(
   const isUnchecked = report.outcome === 'failed';
   const issue = isUnchecked && before !== null ? before : driftIssue(report, before?.body ?? null, now);
   if (issue === null) return null;
+
   const announced: readonly string[] = ANNOUNCED.exec(before?.body ?? '')?.[1]?.match(/\w+/g) ?? [];
   const failures = driftFailures(report).slice(0, MAX_REMEMBERED);
   const current = new Set(failures.map(idOf));
   const unseen = isUnchecked ? announced : keysHiddenByUnreadFacts(report, before?.body ?? null).map(idOfKey);
   const lasting = announced.filter(id => current.has(id) || unseen.includes(id));
-  const bodyWith = (ids: readonly string[]): string =>
-    `${issue.body.replace(ANNOUNCED, '')}<!-- starrocks-ha:announced ${[...new Set(ids)].slice(0, MAX_REMEMBERED).join(' ')} -->\n`;
-  const news = failures.filter(row => !announced.includes(idOf(row)));
+
+  const bodyWith = (ids: readonly string[]): string => {
+    const remembered = [...new Set(ids)].slice(0, MAX_REMEMBERED);
+    return `${issue.body.replace(ANNOUNCED, '')}<!-- starrocks-ha:announced ${remembered.join(' ')} -->\n`;
+  };
+
+  const newFailures = failures.filter(row => !announced.includes(idOf(row)));
   const text = { title: issue.title, body: bodyWith(lasting) };
-  if (news.length === 0) return text;
+  if (newFailures.length === 0) return text;
+
   return {
     ...text,
-    alert: { comment: alertComment(report, news, operators), bodyAfter: bodyWith([...current, ...lasting]) },
+    alert: { comment: alertComment(report, newFailures, operators), bodyAfter: bodyWith([...current, ...lasting]) },
   };
 }
 
-function alertComment(report: RunReport, news: readonly DriftRow[], operators: readonly string[]): string {
+function alertComment(report: RunReport, failures: readonly DriftRow[], operators: readonly string[]): string {
   const { cluster, run, diagnoses } = report;
   const withoutNextStep = (description: string) => description.replace(diagnoses[0]?.todo ?? '', '').trimEnd();
   const mentions = operators.filter(login => !isBotLogin(login)).map(login => `@${login}`);
+  const audience = mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`;
+
   const verdict = sentenceAsMarkdown(verdictText(report));
+  const announcement = `**${escapeMarkdown(cluster)} has ${plural(failures.length, 'new failure')}.** ${audience}`;
+
   return [
-    `${verdict === '' ? '' : `${verdict} `}**${escapeMarkdown(cluster)} has ${plural(news.length, 'new failure')}.** ${mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`}`,
+    verdict === '' ? announcement : `${verdict} ${announcement}`,
     '',
-    ...news
+    ...failures
       .slice(0, MAX_LISTED)
       .map(({ place, description }) => `- ${adviceAsMarkdown(`${place}: ${withoutNextStep(description)}`)}`),
-    ...(news.length > MAX_LISTED ? [`- and ${news.length - MAX_LISTED} more`] : []),
+    ...(failures.length > MAX_LISTED ? [`- and ${failures.length - MAX_LISTED} more`] : []),
     '',
     `**Next:** ${driftNextStep(report)}${run === null ? '' : ` Found by run ${workflowRunLink(run)}.`}`,
   ].join('\n');

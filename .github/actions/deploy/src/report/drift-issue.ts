@@ -61,39 +61,48 @@ function withOneFindingPerDownNode(findings: readonly Deviation[]): Deviation[] 
  */
 export function driftRows(report: RunReport): DriftRow[] {
   if (report.outcome === 'converged') return report.findings.filter(isHealthTrouble).map(findingRow);
+
   const problems = report.problems.map(problem => driftRow({ ...problemNote(problem), hint: '' }, problem.code));
-  const told = new Set(problems.map(one => one.place));
+  const placesWithProblem = new Set(problems.map(({ place }) => place));
   const unreached = report.hosts
-    .filter(({ outcome, address }) => outcome === 'failed' && !told.has(address))
+    .filter(({ outcome, address }) => outcome === 'failed' && !placesWithProblem.has(address))
     .map(host => ({ place: host.address, description: host.why, stableId: 'not reached' }));
-  // The row of a node that is down has its diagnosis, so the step that would start the node gets no row.
-  const isDiagnosed = ({ node }: Deviation) => report.diagnoses.some(diagnosis => diagnosis.node === node);
-  const down = new Set(
-    report.findings.flatMap(found => (isDownFailure(found) && isDiagnosed(found) ? found.node : [])),
+
+  const postponed = (report.waiting ?? []).map(problem =>
+    driftRow(problemNote(problem), `left for later: ${problem.code}`),
   );
-  const steps = report.steps
-    .filter(({ host, service }) => !down.has(`${host}/${service}`))
+  // A dead node on a machine in maintenance is only a warning, and no drift.
+  const drifting = ownFindings(report).filter(({ kind, severity }) => kind !== 'dead' || severity === 'error');
+
+  const rows = [
+    ...outageRows(report),
+    ...unfinishedRows(report),
+    ...unreached,
+    ...problems,
+    ...stepRows(report),
+    ...postponed,
+    ...withOneFindingPerDownNode(drifting).map(findingRow),
+  ];
+  return [...new Map(rows.map(row => [`${row.place} ${row.description}`, row])).values()];
+}
+
+/** The row of a node that is down has its diagnosis, so the step that would start the node gets no row. */
+function stepRows({ steps, findings, diagnoses }: RunReport): DriftRow[] {
+  const isDiagnosed = ({ node }: Deviation) => diagnoses.some(diagnosis => diagnosis.node === node);
+  const downNodes = new Set(
+    findings
+      .filter(isDownFailure)
+      .filter(isDiagnosed)
+      .map(({ node }) => node),
+  );
+
+  return steps
+    .filter(({ host, service }) => !downNodes.has(`${host}/${service}`))
     .filter(step => step.title !== stepTitle({ action: 'prepare', host: step.host, service: null }))
     .map(({ host, title, reason }) => {
       const stableId = `a deploy would ${title}`;
       return { place: host ?? 'cluster', description: `${stableId}: ${reason}`, stableId };
     });
-  const later = (report.waiting ?? []).map(problem =>
-    driftRow(problemNote(problem), `left for later: ${problem.code}`),
-  );
-  // A dead node on a machine in maintenance is only a warning, and no drift.
-  const drifting = ownFindings(report).filter(({ kind, severity }) => kind !== 'dead' || severity === 'error');
-  const findings = withOneFindingPerDownNode(drifting).map(findingRow);
-  const all = [
-    ...outageRows(report),
-    ...unfinishedRows(report),
-    ...unreached,
-    ...problems,
-    ...steps,
-    ...later,
-    ...findings,
-  ];
-  return [...new Map(all.map(drift => [`${drift.place} ${drift.description}`, drift])).values()];
 }
 
 /** An outage has a row of its own, so that it is announced also if it follows a failure that already was. */
@@ -118,7 +127,7 @@ const mayHide = (unread: DriftRow, key: string): boolean =>
 /** Returns the keys of the issue's earlier differences that this check could not have seen. */
 export function keysHiddenByUnreadFacts({ findings }: RunReport, before: string | null): string[] {
   const unread = findings.filter(isUnreadFact).map(findingRow);
-  return Object.keys(readFirstSeen(before)).filter(key => unread.some(one => mayHide(one, key)));
+  return Object.keys(readFirstSeen(before)).filter(key => unread.some(row => mayHide(row, key)));
 }
 
 /** The characters that the issue leaves free for the list of announced failures. */
@@ -130,8 +139,8 @@ const FIRST_SEEN_COMMENT = /<!-- starrocks-ha:seen ([A-Za-z0-9+/=]*) -->/;
 function readFirstSeen(body: string | null): Record<string, string> {
   try {
     const packed = Buffer.from(FIRST_SEEN_COMMENT.exec(body ?? '')?.[1] ?? '', 'base64');
-    const found = JSON.parse(inflateRawSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES }).toString('utf8'));
-    const entries = Object.entries(found).filter(([, since]) => typeof since === 'string');
+    const stored = JSON.parse(inflateRawSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES }).toString('utf8'));
+    const entries = Object.entries(stored).filter(([, since]) => typeof since === 'string');
     return Object.fromEntries(entries) as Record<string, string>;
   } catch {
     return {};
@@ -163,17 +172,22 @@ export function driftIssue(
   before: string | null,
   now: string,
 ): { readonly title: string; readonly body: string } | null {
-  const found = driftRows(report);
+  const differences = driftRows(report);
   // A fact that could not be read opens no issue. It keeps an open one open, and what it may hide is not gone.
   const unread = report.findings.filter(isUnreadFact).map(findingRow);
-  if (found.length === 0 && (before === null || unread.length === 0)) return null;
-  const all = report.outcome === 'converged' ? [...found, ...unread] : found;
-  const seen = readFirstSeen(before);
-  const since = {
-    ...Object.fromEntries(keysHiddenByUnreadFacts(report, before).map(key => [key, seen[key] ?? now])),
-    ...Object.fromEntries(all.map(drift => [driftKey(drift), seen[driftKey(drift)] ?? now])),
-  };
-  const gone = Object.keys(seen).filter(one => since[one] === undefined);
+  if (differences.length === 0 && (before === null || unread.length === 0)) return null;
+
+  const rows = report.outcome === 'converged' ? [...differences, ...unread] : differences;
+  const seenBefore = readFirstSeen(before);
+  const lastingKeys = [...keysHiddenByUnreadFacts(report, before), ...rows.map(driftKey)];
+  const firstSeen = Object.fromEntries(lastingKeys.map(key => [key, seenBefore[key] ?? now]));
+  const resolvedKeys = Object.keys(seenBefore).filter(key => firstSeen[key] === undefined);
+  const datedRows = rows.map(row => ({
+    ...row,
+    firstSeenAt: minuteText(firstSeen[driftKey(row)] ?? now),
+    isNew: before !== null && seenBefore[driftKey(row)] === undefined,
+  }));
+
   const sections = [
     allOrNothingPageSection(0, [
       driftIssueHtmlMarker(report.cluster),
@@ -181,25 +195,8 @@ export function driftIssue(
       '',
     ]),
     allOrNothingPageSection(0, [`**Next:** ${driftNextStep(report)}`, '']),
-    {
-      cutPriority: 3,
-      nounForLines: 'differences',
-      linesBefore: markdownHeader(['Where', 'What', 'Since']),
-      body: mergeRows(
-        all.map(drift => ({
-          ...drift,
-          firstSeenAt: (since[driftKey(drift)] ?? now).slice(0, 16).replace('T', ' '),
-          isNew: before !== null && seen[driftKey(drift)] === undefined,
-        })),
-      ).map(({ place, description, firstSeenAt, isNew }) =>
-        markdownRow([`${isNew ? '🆕 ' : ''}${place}`, adviceAsMarkdown(description), escapeMarkdown(firstSeenAt)]),
-      ),
-      linesAfter: [''],
-    },
-    listSection(2, 'Gone since the last check', [
-      ...gone.slice(0, MAX_GONE_LINES).map(one => `- ~~${escapeMarkdown(one)}~~`),
-      ...(gone.length > MAX_GONE_LINES ? [`- and ${gone.length - MAX_GONE_LINES} more`] : []),
-    ]),
+    differencesSection(datedRows),
+    resolvedSection(resolvedKeys),
     allOrNothingPageSection(
       2,
       report.advice.length === 0 ? [] : [...report.advice.map(advice => adviceAsMarkdown(advice)), ''],
@@ -208,8 +205,8 @@ export function driftIssue(
       ...(isFixedByDeploy(report) ? [] : ['A deploy alone fixes none of this.']),
       'Each check updates this issue, and closes it when nothing differs and no health check warns.',
       '',
-      `<sub>Checked at ${escapeMarkdown(now.slice(0, 16).replace('T', ' '))} UTC${report.commit === null ? '' : `, commit ${escapeMarkdown(report.commit.slice(0, 12))}`}${report.run === null ? '' : `, run ${workflowRunLink(report.run)}`}.</sub>`,
-      `<!-- starrocks-ha:seen ${packFirstSeen(since)} -->`,
+      checkedAtLine(report, now),
+      `<!-- starrocks-ha:seen ${packFirstSeen(firstSeen)} -->`,
     ]),
   ];
   return {
@@ -218,9 +215,19 @@ export function driftIssue(
   };
 }
 
+/** Shortens a time in ISO 8601 to `2026-01-31 23:59`. */
+const minuteText = (time: string): string => time.slice(0, 16).replace('T', ' ');
+
+function checkedAtLine({ commit, run }: RunReport, now: string): string {
+  const commitText = commit === null ? '' : `, commit ${escapeMarkdown(commit.slice(0, 12))}`;
+  const runText = run === null ? '' : `, run ${workflowRunLink(run)}`;
+  return `<sub>Checked at ${escapeMarkdown(minuteText(now))} UTC${commitText}${runText}.</sub>`;
+}
+
 function issueTitle({ cluster, outcome, assessment }: RunReport): string {
   const [verdict] = assessment?.verdict ?? [];
   if (verdict !== undefined) return shortenText(verdict.replace(/\.$/, ''), MAX_TITLE_LENGTH);
+
   return `${cluster} ${['converged', 'failed'].includes(outcome) ? 'needs attention' : 'differs from cluster.yaml'}`;
 }
 
@@ -241,11 +248,22 @@ interface DatedDriftRow extends DriftRow {
   readonly isNew: boolean;
 }
 
+const differencesSection = (rows: readonly DatedDriftRow[]): PageSection => ({
+  cutPriority: 3,
+  nounForLines: 'differences',
+  linesBefore: markdownHeader(['Where', 'What', 'Since']),
+  body: mergeRows(rows).map(({ place, description, firstSeenAt, isNew }) =>
+    markdownRow([`${isNew ? '🆕 ' : ''}${place}`, adviceAsMarkdown(description), escapeMarkdown(firstSeenAt)]),
+  ),
+  linesAfter: [''],
+});
+
 /** Puts machines with the same difference into one row, and turns `place` into markdown. */
-function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
-  const groups = groupBy(all, ({ place, description, firstSeenAt, isNew }) =>
+function mergeRows(rows: readonly DatedDriftRow[]): DatedDriftRow[] {
+  const groups = groupBy(rows, ({ place, description, firstSeenAt, isNew }) =>
     JSON.stringify([removeAddressFromText(description, place), firstSeenAt, isNew]),
   );
+
   return [...groups.values()].map(([drift, ...others]) => ({
     ...drift,
     place: addressRangesAsMarkdown([drift, ...others].map(({ place }) => place)),
@@ -254,9 +272,14 @@ function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
 }
 
 /** The most resolved differences that the issue lists. More would take the space of the current ones. */
-const MAX_GONE_LINES = 50;
+const MAX_RESOLVED_LINES = 50;
 
-const listSection = (cutPriority: number, title: string, body: readonly string[]): PageSection =>
-  body.length === 0
-    ? EMPTY_PAGE_SECTION
-    : { cutPriority, nounForLines: 'lines', linesBefore: [`**${title}**`, ''], body, linesAfter: [''] };
+function resolvedSection(keys: readonly string[]): PageSection {
+  if (keys.length === 0) return EMPTY_PAGE_SECTION;
+
+  const body = keys.slice(0, MAX_RESOLVED_LINES).map(key => `- ~~${escapeMarkdown(key)}~~`);
+  if (keys.length > MAX_RESOLVED_LINES) body.push(`- and ${keys.length - MAX_RESOLVED_LINES} more`);
+
+  const linesBefore = ['**Gone since the last check**', ''];
+  return { cutPriority: 2, nounForLines: 'lines', linesBefore, body, linesAfter: [''] };
+}

@@ -21,9 +21,9 @@ const mermaidName = (text: string): string =>
  * milliseconds, so that all bars would start together, and shows it in the reader's time zone.
  */
 const mermaidTime = (second: number): string =>
-  new Date(DAY + second * 1000).toISOString().slice(0, 19).replace('T', ' ');
+  new Date(FIRST_DAY_MS + second * 1000).toISOString().slice(0, 19).replace('T', ' ');
 
-const DAY = Date.UTC(2000, 0, 1);
+const FIRST_DAY_MS = Date.UTC(2000, 0, 1);
 
 const isDrawable = (bars: readonly TimelineBar[]): boolean => bars.length > 0 && bars.length <= MAX_BARS;
 
@@ -33,8 +33,10 @@ const isDrawable = (bars: readonly TimelineBar[]): boolean => bars.length > 0 &&
  */
 export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
   if (!isDrawable(bars)) return null;
+
   const end = Math.max(...bars.map(bar => bar.to));
-  const isMixed = bars.some(bar => bar.beside);
+  const hasParallelSteps = bars.some(bar => bar.beside);
+
   // Mermaid mixes up the bars of two sections with the same name, so each machine has one section.
   const sections = new Map<string, string[]>();
   for (const bar of bars) {
@@ -42,11 +44,12 @@ export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
       bar.host === null
         ? stepTitle({ ...bar, service: null })
         : `${actionWord(bar.action)} ${bar.service ?? ''}`.trim();
-    const of = mermaidName(bar.host ?? 'cluster');
-    const critical = isMixed && !bar.beside ? 'crit, ' : '';
+    const machine = mermaidName(bar.host ?? 'cluster');
+    const critical = hasParallelSteps && !bar.beside ? 'crit, ' : '';
     const row = `  ${mermaidName(title)} :${critical}${mermaidTime(bar.from)}, ${bar.to - bar.from}s`;
-    sections.set(of, [...(sections.get(of) ?? []), row]);
+    sections.set(machine, [...(sections.get(machine) ?? []), row]);
   }
+
   return [
     // Without this padding, long addresses overlap the first bar.
     '%%{init: {"gantt": {"leftPadding": 130}}}%%',
@@ -58,20 +61,23 @@ export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
 }
 
 /** Draws the expected steps as bars for a terminal, one line each; [] if there are none or too many. */
-export function timelineLines(all: readonly TimelineBar[]): string[] {
-  if (!isDrawable(all)) return [];
-  const end = Math.max(...all.map(bar => bar.to));
-  const names = all.map(bar => escapeControlCharacters(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()));
-  const times = all.map(bar => `${clockText(bar.from)}–${clockText(bar.to)} ${actionWord(bar.action)}`);
-  const longest = Math.max(...names.map(textWidth));
-  const columns = Math.max(10, PAGE_WIDTH - longest - Math.max(...times.map(textWidth)) - 4);
-  const at = (seconds: number): number => Math.round((seconds / end) * columns);
-  return [
-    `Expected, from the first step on (uploads and pulls come before${all.some(bar => bar.beside) ? '; the dark steps decide how long it takes' : ''}):`,
-    ...all.map((bar, index) => {
-      const length = Math.max(1, at(bar.to) - at(bar.from));
-      const line = `${' '.repeat(Math.min(at(bar.from), columns - 1))}${(bar.beside ? '░' : '█').repeat(length)}`;
-      return `${padToWidth(names[index] ?? '', longest)}  ${padToWidth(line, columns)}  ${times[index]}`;
-    }),
-  ];
+export function timelineLines(bars: readonly TimelineBar[]): string[] {
+  if (!isDrawable(bars)) return [];
+
+  const names = bars.map(bar => escapeControlCharacters(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()));
+  const times = bars.map(bar => `${clockText(bar.from)}–${clockText(bar.to)} ${actionWord(bar.action)}`);
+  const nameWidth = Math.max(...names.map(textWidth));
+  const chartWidth = Math.max(10, PAGE_WIDTH - nameWidth - Math.max(...times.map(textWidth)) - 4);
+
+  const end = Math.max(...bars.map(bar => bar.to));
+  const columnAt = (seconds: number): number => Math.round((seconds / end) * chartWidth);
+  const lines = bars.map((bar, index) => {
+    const indent = ' '.repeat(Math.min(columnAt(bar.from), chartWidth - 1));
+    const length = Math.max(1, columnAt(bar.to) - columnAt(bar.from));
+    const drawing = `${indent}${(bar.beside ? '░' : '█').repeat(length)}`;
+    return `${padToWidth(names[index] ?? '', nameWidth)}  ${padToWidth(drawing, chartWidth)}  ${times[index]}`;
+  });
+
+  const legend = bars.some(bar => bar.beside) ? '; the dark steps decide how long it takes' : '';
+  return [`Expected, from the first step on (uploads and pulls come before${legend}):`, ...lines];
 }

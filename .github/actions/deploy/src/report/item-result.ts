@@ -33,7 +33,7 @@ interface OpenResult extends Item {
    * has a mark of damage.
    */
   readonly kind: 'not-compared' | 'differs' | 'left-out' | 'damaged';
-  /** One or two sentences: what is not as it was, and what to do. */
+  /** Says in one or two sentences what is not as it was, and what to do. */
   readonly message: string;
 }
 

@@ -39,48 +39,43 @@ export function jobSummary(
   limit = JOB_SUMMARY_LIMIT,
   purpose: JobPurpose = { kind: 'run' },
 ): string {
-  const bad = isFailedOutcome(report.outcome);
+  const hasFailed = isFailedOutcome(report.outcome);
+  const { why, actor, authorization } = report;
+  const reasonLines = why === null ? [] : [`By ${escapeMarkdown(actor ?? 'somebody')}: ${escapeMarkdown(why)}`, ''];
+
   const sections = [
     allOrNothingPageSection(0, summaryOpening(report, purpose)),
-    allOrNothingPageSection(
-      0,
-      report.why === null
-        ? []
-        : [`By ${escapeMarkdown(report.actor ?? 'somebody')}: ${escapeMarkdown(report.why)}`, ''],
-    ),
-    allOrNothingPageSection(0, report.authorization === undefined ? [] : [escapeMarkdown(report.authorization), '']),
+    allOrNothingPageSection(0, reasonLines),
+    allOrNothingPageSection(0, authorization === undefined ? [] : [escapeMarkdown(authorization), '']),
     allOrNothingPageSection(
       1,
       unfinishedRunNotes(report).flatMap(({ message, hint }) => [adviceAsMarkdown(`${message} ${hint}`.trimEnd()), '']),
     ),
-    ...(bad ? failureSections(report) : []),
+    ...(hasFailed ? failureSections(report) : []),
     allOrNothingPageSection(
       1,
       report.interruption === undefined ? [] : [escapeMarkdown(interruptionText(report.interruption)), ''],
     ),
     postponedChangesBox(2, report.waiting),
     alertBox('WARNING', 3, report.dangers.map(sentenceAsMarkdown)),
-    ...(bad
+    ...(hasFailed
       ? []
       : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(ownFindings(report))]),
     ...logSections(report, limit),
     statementsSection(report),
     phaseTable(report.waves, report.steps),
-    ...(bad ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
+    ...(hasFailed ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
     memberChangesTable(report.rows),
     hostsSection(report),
     stepsSection(report),
-    nodeRowsSection('SHOW FRONTENDS', 7, report.frontends, bad),
-    nodeRowsSection('SHOW BACKENDS', 8, report.backends, bad),
-    nodeRowsSection('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], bad),
-    nodeRowsSection('For clients', 8, report.proxies ?? [], bad),
-    nodeRowsSection('Monitoring', 8, report.tools ?? [], bad),
+    ...nodeRowsSections(report),
     allOrNothingPageSection(
       6,
       report.advice.flatMap(advice => [adviceAsMarkdown(advice), '']),
     ),
     allOrNothingPageSection(1, footer(report)),
   ];
+
   return markdownPage(sections, limit, 'the log of this step has all');
 }
 
@@ -104,14 +99,15 @@ function listSection(cutPriority: number, nounForLines: string, title: string, b
     : { cutPriority, nounForLines, linesBefore: [`### ${title}`, ''], body, linesAfter: [''] };
 }
 
-function tableSection(
-  cutPriority: number,
-  nounForLines: string,
-  title: string,
-  names: readonly string[],
-  body: readonly string[],
-): PageSection {
+interface TableContent {
+  readonly title: string;
+  readonly names: readonly string[];
+  readonly body: readonly string[];
+}
+
+function tableSection(cutPriority: number, nounForLines: string, { title, names, body }: TableContent): PageSection {
   if (body.length === 0) return EMPTY_PAGE_SECTION;
+
   return {
     cutPriority,
     nounForLines,
@@ -121,16 +117,14 @@ function tableSection(
   };
 }
 
-const problemsSection = (all: readonly Problem[]): PageSection =>
-  listSection(2, 'problems', 'Problems', all.map(problemNote).map(noteAsListItem));
+const problemsSection = (problems: readonly Problem[]): PageSection =>
+  listSection(2, 'problems', 'Problems', problems.map(problemNote).map(noteAsListItem));
 
-const findingsSection = (all: readonly Deviation[]): PageSection =>
-  tableSection(
-    4,
-    'findings',
-    'Differences from cluster.yaml',
-    ['Node', 'Kind', 'Expected', 'Found', 'What to do'],
-    all.map(({ node, kind, severity, expected, found, hint, ways_out }) =>
+const findingsSection = (findings: readonly Deviation[]): PageSection =>
+  tableSection(4, 'findings', {
+    title: 'Differences from cluster.yaml',
+    names: ['Node', 'Kind', 'Expected', 'Found', 'What to do'],
+    body: findings.map(({ node, kind, severity, expected, found, hint, ways_out }) =>
       markdownRow([
         escapeMarkdown(node ?? 'cluster'),
         severity === 'warning' ? `${kind} (warning)` : kind,
@@ -138,22 +132,23 @@ const findingsSection = (all: readonly Deviation[]): PageSection =>
         adviceAsMarkdown(hint, ways_out),
       ]),
     ),
-  );
+  });
 
 function statementsSection({ statements = [] }: RunReport): PageSection {
   const [, open = '', ...body] = codeFence(statements, 'sql');
   const close = body.pop();
   if (close === undefined) return EMPTY_PAGE_SECTION;
+
   return { cutPriority: 9, nounForLines: 'statements', linesBefore: [open], body, linesAfter: [close, ''] };
 }
 
 /** A list, because a phone would show only the first columns of a table. */
-const diagnosesSection = (all: RunReport['diagnoses']): PageSection =>
+const diagnosesSection = (diagnoses: RunReport['diagnoses']): PageSection =>
   listSection(
     3,
     'diagnoses',
     'Most likely causes',
-    all.map(({ node, code, seen, cause, todo, ways_out }) =>
+    diagnoses.map(({ node, code, seen, cause, todo, ways_out }) =>
       [
         `- **${escapeMarkdown(node)}:** ${sentenceAsMarkdown(cause)} \`${code}\``,
         `Seen: ${escapeMarkdown(seen)}`,
@@ -174,8 +169,9 @@ const HOST_EMOJIS: Record<HostOutcome, string> = {
 /** Returns the collapsed table of hosts and their outcomes. Hosts with the same outcome share a row. */
 function hostsSection(report: RunReport): PageSection {
   // The names of actions are internal, and the table of steps has their titles.
-  const all = report.hosts.map(host => (['applied', 'planned'].includes(host.outcome) ? { ...host, why: '' } : host));
-  const groups = groupBy(all, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
+  const hosts = report.hosts.map(host => (['applied', 'planned'].includes(host.outcome) ? { ...host, why: '' } : host));
+
+  const groups = groupBy(hosts, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
   const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>
     markdownRow([
       addressRangesAsMarkdown([address, ...others.map(host => host.address)]),
@@ -184,7 +180,9 @@ function hostsSection(report: RunReport): PageSection {
       escapeMarkdown(why),
     ]),
   );
-  return folded(plural(all.length, 'host'), tableSection(5, 'hosts', '', ['Host', 'Outcome', 'Services', 'Why'], body));
+
+  const table = tableSection(5, 'hosts', { title: '', names: ['Host', 'Outcome', 'Services', 'Why'], body });
+  return folded(plural(hosts.length, 'host'), table);
 }
 
 const STEP_LABELS: Record<StepOutcome, string> = {
@@ -195,44 +193,47 @@ const STEP_LABELS: Record<StepOutcome, string> = {
   'not-begun': '⏹️ not begun',
 };
 
-const stepsSection = ({ steps: all }: RunReport): PageSection =>
-  folded(
-    `${plural(all.length, 'step')}, with reasons and times`,
-    tableSection(
-      6,
-      'steps',
-      '',
-      ['#', 'Step', 'Why', 'Outcome', 'Took'],
-      all.map((step, at) =>
-        markdownRow([
-          String(at + 1),
-          escapeMarkdown(step.title),
-          escapeMarkdown(step.reason),
-          STEP_LABELS[step.outcome],
-          stepDurationText(step),
-        ]),
-      ),
-    ),
+function stepsSection({ steps }: RunReport): PageSection {
+  const body = steps.map((step, index) =>
+    markdownRow([
+      String(index + 1),
+      escapeMarkdown(step.title),
+      escapeMarkdown(step.reason),
+      STEP_LABELS[step.outcome],
+      stepDurationText(step),
+    ]),
   );
 
+  const table = tableSection(6, 'steps', { title: '', names: ['#', 'Step', 'Why', 'Outcome', 'Took'], body });
+  return folded(`${plural(steps.length, 'step')}, with reasons and times`, table);
+}
+
+/** Returns the tables of nodes, proxies and monitoring. After a failure they are collapsed. */
+function nodeRowsSections(report: RunReport): PageSection[] {
+  const openingTag = isFailedOutcome(report.outcome) ? '<details>' : '<details open>';
+  return [
+    nodeRowsSection('SHOW FRONTENDS', 7, report.frontends, openingTag),
+    nodeRowsSection('SHOW BACKENDS', 8, report.backends, openingTag),
+    nodeRowsSection('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], openingTag),
+    nodeRowsSection('For clients', 8, report.proxies ?? [], openingTag),
+    nodeRowsSection('Monitoring', 8, report.tools ?? [], openingTag),
+  ];
+}
+
 function nodeRowsSection(
-  statement: string,
+  title: string,
   cutPriority: number,
-  all: RunReport['frontends'],
-  closed: boolean,
+  rows: RunReport['frontends'],
+  openingTag: string,
 ): PageSection {
-  if (all.length === 0) return EMPTY_PAGE_SECTION;
-  const names = healthColumns(all);
+  if (rows.length === 0) return EMPTY_PAGE_SECTION;
+
+  const names = healthColumns(rows);
   return {
     cutPriority,
-    nounForLines: `rows of ${statement}`,
-    linesBefore: [
-      closed ? '<details>' : '<details open>',
-      `<summary>${statement}</summary>`,
-      '',
-      ...markdownHeader(names.map(escapeMarkdown)),
-    ],
-    body: all.map(one => markdownRow(names.map(name => escapeMarkdown(one[name] ?? '')))),
+    nounForLines: `rows of ${title}`,
+    linesBefore: [openingTag, `<summary>${title}</summary>`, '', ...markdownHeader(names.map(escapeMarkdown))],
+    body: rows.map(row => markdownRow(names.map(name => escapeMarkdown(row[name] ?? '')))),
     linesAfter: ['', '</details>', ''],
   };
 }
@@ -253,11 +254,11 @@ const UNFOLDED_PROBLEMS = 3;
 
 /** Returns the first problems with cause, next action and log lines, and then the other problems, folded. */
 function failureSections(report: RunReport): PageSection[] {
-  const all = mergeNotes(failureReasons(report));
-  if (all.length === 0 && (report.assessment?.verdict.length ?? 0) > 0) return [];
+  const notes = mergeNotes(failureReasons(report));
+  if (notes.length === 0 && (report.assessment?.verdict.length ?? 0) > 0) return [];
 
-  const first = all.slice(0, UNFOLDED_PROBLEMS);
-  const others = all.slice(UNFOLDED_PROBLEMS);
+  const first = notes.slice(0, UNFOLDED_PROBLEMS);
+  const others = notes.slice(UNFOLDED_PROBLEMS);
   const paragraphs = (note: Note) => noteAsParagraphs(note, causeOf(note, report.diagnoses));
   return [
     {
@@ -298,6 +299,7 @@ function failureReasons(report: RunReport): Note[] {
  */
 function causeOf({ places: [place], step, message }: Note, diagnoses: readonly Diagnosis[]): Note | undefined {
   if (place === undefined) return undefined;
+
   const isNamed = (node: string): boolean =>
     node.startsWith(`${place}/`) && `${step} ${message}`.includes(node.slice(place.length + 1));
   const diagnosis = diagnoses.find(({ node }) => node === place || isNamed(node));

@@ -8,7 +8,7 @@ import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from
 
 /** Returns the BEs and the CNs of a machine. */
 const nodeCounts = ({ nodes, compute_nodes }: MachineState): NodeCount[] =>
-  [nodes, compute_nodes].flatMap(one => one ?? []);
+  [nodes, compute_nodes].flatMap(count => count ?? []);
 
 /** Whether no node of the machine is known to run. */
 export const isMachineDown = (machine: MachineState): boolean =>
@@ -36,35 +36,42 @@ export function machineTable(
 ): string[] {
   if (machines.length === 0) return [];
 
-  const groups = groupBy(machines, ({ address, fe, nodes, compute_nodes, releases, if_it_fails, maintenance }) =>
-    JSON.stringify([
-      machines.length > MAX_UNGROUPED_MACHINES ? fe : address,
-      nodes,
-      compute_nodes,
-      releases,
-      if_it_fails,
-      maintenance,
-    ]),
-  );
-  const rows = [...groups.values()].map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
+  const groups = groupMachines(machines);
+  const rows = groups.map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
   const kinds = new Set(machines.flatMap(nodeCounts).map(({ kind }) => kind));
   const header = kinds.has('CN') && !kinds.has('BE') ? HEADER.with(HEADER.indexOf('BE'), 'CN') : HEADER;
-  const all = [header, ...rows.map(({ cells }) => cells)];
-  const widths = HEADER.slice(0, -1).map((_, at) => Math.max(...all.map(cells => textWidth(cells[at] ?? ''))) + 2);
-  const offset = widths.reduce((sum, one) => sum + one, 0);
-  const line = (cells: readonly string[]) => widths.map((one, at) => padToWidth(cells[at] ?? '', one)).join('');
-  return [
-    `${line(header)}${HEADER.at(-1)}`,
-    ...rows.flatMap(({ cells, loss }) => {
-      const [first = '', ...rest] = wrapText(cells.at(-1) ?? '', offset);
-      const style = EFFECT_STYLES[loss.severity];
-      const painted = (text: string) => (style === null ? text : paint(style, text));
-      return [`${line(cells)}${painted(first.trimStart())}`, ...rest.map(painted)];
-    }),
-    ...(assessment?.survives_any_loss === true
-      ? [paint('green', 'StarRocks survives the loss of any one machine.')]
-      : []),
-  ];
+
+  // The last column has no width of its own: it wraps in the rest of the page.
+  const allCells = [header, ...rows.map(({ cells }) => cells)];
+  const widths = HEADER.slice(0, -1).map(
+    (_, index) => Math.max(...allCells.map(cells => textWidth(cells[index] ?? ''))) + 2,
+  );
+  const lastColumnIndent = widths.reduce((sum, width) => sum + width, 0);
+  const fixedColumns = (cells: readonly string[]) =>
+    widths.map((width, index) => padToWidth(cells[index] ?? '', width)).join('');
+
+  const lines = [`${fixedColumns(header)}${HEADER.at(-1)}`];
+  for (const { cells, loss } of rows) {
+    const [first = '', ...rest] = wrapText(cells.at(-1) ?? '', lastColumnIndent);
+    const style = EFFECT_STYLES[loss.severity];
+    const painted = (text: string) => (style === null ? text : paint(style, text));
+    lines.push(`${fixedColumns(cells)}${painted(first.trimStart())}`, ...rest.map(painted));
+  }
+
+  if (assessment?.survives_any_loss === true)
+    lines.push(paint('green', 'StarRocks survives the loss of any one machine.'));
+  return lines;
+}
+
+/** The machines that share a line of the table. */
+type MachineGroup = readonly [MachineState, ...MachineState[]];
+
+function groupMachines(machines: readonly MachineState[]): MachineGroup[] {
+  const isLarge = machines.length > MAX_UNGROUPED_MACHINES;
+  const groups = groupBy(machines, ({ address, fe, nodes, compute_nodes, releases, if_it_fails, maintenance }) =>
+    JSON.stringify([isLarge ? fe : address, nodes, compute_nodes, releases, if_it_fails, maintenance]),
+  );
+  return [...groups.values()];
 }
 
 /** The most characters of a host name that the table shows, because a name may be wider than the page. */
@@ -73,11 +80,12 @@ const LONGEST_NAME = 26;
 /** In a cluster with more machines than this, machines in the same state share a line of the table. */
 const MAX_UNGROUPED_MACHINES = 10;
 
-function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
+function cellsOf(group: MachineGroup): string[] {
   const [{ fe, releases, if_it_fails, maintenance }] = group;
   const down = maintenance === true ? 'off' : 'down';
   const used = group.flatMap(({ disk_percent }) => disk_percent ?? []);
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
+
   return [
     truncateToWidth(escapeControlCharacters(addressesText(group.map(({ address }) => address))), LONGEST_NAME),
     fe === 'down' ? down : (fe ?? ''),
@@ -95,7 +103,9 @@ function countText({ kind, count, alive, silent, idle }: NodeCount, down: 'down'
   const unit = kind === 'CN' ? ' CN' : '';
   const trouble = silent ?? idle;
   if (count === 1 && (alive === 0 || trouble !== undefined)) return `${unit} ${trouble ?? down}`.trim();
-  return `${alive === count ? '' : `${alive} of `}${count}${unit}${trouble === undefined ? '' : `, ${trouble}`}`;
+
+  const number = alive === count ? `${count}` : `${alive} of ${count}`;
+  return `${number}${unit}${trouble === undefined ? '' : `, ${trouble}`}`;
 }
 
 /** Formats addresses as their first range and a count of the rest: `10.0.0.14–20 and 5 more`. */

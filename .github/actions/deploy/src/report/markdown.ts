@@ -29,6 +29,7 @@ export function workflowRunLink(run: string): string {
 /** Wraps lines in a markdown code block, with a fence longer than any run of backticks in them; [] for no lines. */
 export function codeFence(lines: readonly string[], language = ''): string[] {
   if (lines.length === 0) return [];
+
   const shown = lines.map(line => escapeControlCharacters(shortenText(line, MAX_TEXT_LENGTH)));
   const ticks = Math.max(2, ...shown.flatMap(line => [...line.matchAll(/`+/g)].map(([run]) => run.length)));
   const fence = '`'.repeat(ticks + 1);
@@ -67,13 +68,14 @@ export const allOrNothingPageSection = (cutPriority: number, linesBefore: readon
 export const EMPTY_PAGE_SECTION = allOrNothingPageSection(0, []);
 
 /** Returns sentences in one of GitHub's coloured boxes. They must already be markdown. */
-export function alertBox(kind: 'CAUTION' | 'WARNING', cutPriority: number, all: readonly string[]): PageSection {
-  if (all.length === 0) return EMPTY_PAGE_SECTION;
+export function alertBox(kind: 'CAUTION' | 'WARNING', cutPriority: number, sentences: readonly string[]): PageSection {
+  if (sentences.length === 0) return EMPTY_PAGE_SECTION;
+
   return {
     cutPriority,
     nounForLines: 'warnings',
     linesBefore: [`> [!${kind}]`],
-    body: all.map(sentence => `> ${sentence}  `),
+    body: sentences.map(sentence => `> ${sentence}  `),
     linesAfter: [''],
   };
 }
@@ -98,33 +100,27 @@ const byteCount = (lines: readonly string[]): number =>
 /**
  * Joins sections into a markdown page of at most `limit` bytes. A section that does not fit loses the last lines of its
  * body but keeps its closing tags. A notice at the end of the page says what was cut.
- * @param whole the part of that notice that says where the full text is, such as `the job summary has all`
+ * @param whereToFindAll the part of that notice that says where the full text is, such as `the job summary has all`
  */
-export function markdownPage(given: readonly PageSection[], limit: number, whole: string): string {
+export function markdownPage(given: readonly PageSection[], limit: number, whereToFindAll: string): string {
   const sections = given.filter(({ linesBefore, body }) => linesBefore.length + body.length > 0);
-  const all = sections.map((section): CutSection => ({ section, keptLineCount: section.body.length }));
-  if (byteCount(pageLines(all, whole)) <= limit) return joined(pageLines(all, whole));
+  const uncut = sections.map(section => ({ section, keptLineCount: section.body.length }));
+  const wholePage = pageLines(uncut, whereToFindAll);
+  if (byteCount(wholePage) <= limit) return joined(wholePage);
+
   // Reserve space for the longest possible last line, which names every section.
-  let room =
-    limit -
-    byteCount(
-      cutNotice(
-        all.map(({ section }) => ({ section, keptLineCount: DROPPED })),
-        whole,
-      ),
-    );
+  const allDropped = sections.map(section => ({ section, keptLineCount: DROPPED }));
+  let room = limit - byteCount(cutNotice(allDropped, whereToFindAll));
+
   const kept = new Map<PageSection, number>();
   for (const section of [...sections].sort((a, b) => a.cutPriority - b.cutPriority)) {
-    const fits = largestFitting(section.body.length, count => byteCount(linesOf(section, count)) <= room);
-    kept.set(section, fits);
-    room -= byteCount(linesOf(section, fits));
+    const lineCount = largestFitting(section.body.length, count => byteCount(linesOf(section, count)) <= room);
+    kept.set(section, lineCount);
+    room -= byteCount(linesOf(section, lineCount));
   }
-  return joined(
-    pageLines(
-      sections.map(section => ({ section, keptLineCount: kept.get(section) ?? DROPPED })),
-      whole,
-    ),
-  );
+
+  const cuts = sections.map(section => ({ section, keptLineCount: kept.get(section) ?? DROPPED }));
+  return joined(pageLines(cuts, whereToFindAll));
 }
 
 interface CutSection {
@@ -140,12 +136,14 @@ const joined = (lines: readonly string[]): string => `${lines.join('\n')}\n`;
 /** Returns the largest number up to `high` that fits, or `DROPPED`. */
 function largestFitting(high: number, fits: (count: number) => boolean): number {
   if (fits(high)) return high;
+
   let low = DROPPED;
   for (let above = high; above - low > 1; ) {
     const middle = Math.floor((low + above) / 2);
     if (fits(middle)) low = middle;
     else above = middle;
   }
+
   return low;
 }
 
@@ -155,19 +153,20 @@ function linesOf(section: PageSection, kept: number): readonly string[] {
   return [...section.linesBefore, ...section.body.slice(0, kept), ...section.linesAfter];
 }
 
-const pageLines = (cuts: readonly CutSection[], whole: string): string[] => [
+const pageLines = (cuts: readonly CutSection[], whereToFindAll: string): string[] => [
   ...cuts.flatMap(({ section, keptLineCount }) => linesOf(section, keptLineCount)),
-  ...cutNotice(cuts, whole),
+  ...cutNotice(cuts, whereToFindAll),
 ];
 
 /** Returns one line about everything that was cut; [] if nothing was. */
-function cutNotice(cuts: readonly CutSection[], whole: string): string[] {
+function cutNotice(cuts: readonly CutSection[], whereToFindAll: string): string[] {
   const missing = new Map<string, number>();
   for (const { section, keptLineCount } of cuts) {
     const count = section.body.length - Math.max(0, keptLineCount);
     if (count > 0) missing.set(section.nounForLines, (missing.get(section.nounForLines) ?? 0) + count);
   }
+
   if (missing.size === 0) return [];
-  const said = [...missing].map(([lines, count]) => `${count} more ${lines}`).join(', ');
-  return ['', `_Cut for length: ${said}; ${whole}._`];
+  const counts = [...missing].map(([lines, count]) => `${count} more ${lines}`).join(', ');
+  return ['', `_Cut for length: ${counts}; ${whereToFindAll}._`];
 }

@@ -7,6 +7,7 @@ import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type P
 /** Returns the changes of SHOW FRONTENDS and SHOW BACKENDS as a table. */
 export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSection {
   if (rows === null || rows.changes.length === 0) return EMPTY_PAGE_SECTION;
+
   return {
     cutPriority: 5,
     nounForLines: 'rows',
@@ -25,11 +26,12 @@ export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSect
 type RowGroup = Pick<MemberChange, 'before' | 'after'> & { readonly nodeNames: string };
 
 /** Groups rows of the same kind and port that change in the same way: `BE 10.0.0.1–30, port 9050`. */
-function groupRows(all: readonly MemberChange[]): RowGroup[] {
-  const parsed = all.map(change => {
+function groupRows(changes: readonly MemberChange[]): RowGroup[] {
+  const parsed = changes.map(change => {
     const [, kind = change.row, host = '', port] = ROW_NAME.exec(change.row) ?? [];
     return { ...change, kind, host, port };
   });
+
   const groups = groupBy(parsed, ({ kind, port, before, after }) => JSON.stringify([kind, port, before, after]));
   return [...groups.values()].map(group => {
     const [{ row: name, kind, port, before, after }] = group;

@@ -31,7 +31,7 @@ const HEALTHY_VALUES: Readonly<Record<string, string>> = {
 };
 
 /** Returns the widest that a cell may be, so that the columns that identify the node still fit. */
-const longestCell = (columns: number): number => Math.min(60, Math.max(20, columns - 45));
+const longestCell = (terminalWidth: number): number => Math.min(60, Math.max(20, terminalWidth - 45));
 
 /** Returns a table with as many of the important columns as fit; '' for no rows. */
 export function nodeTable(
@@ -41,20 +41,29 @@ export function nodeTable(
 ): string {
   const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
   if (showsAllColumns || !names.includes('IP')) return mysqlTable(rows);
+
   const limit = longestCell(terminalWidth);
   const cells = (shown: readonly string[]): Row[] =>
     rows.map(row => Object.fromEntries(shown.map(name => [name, truncateToWidth(row[name] ?? '', limit)])));
-  const several = new Set(rows.map(row => row['IP'])).size < rows.length;
+
+  let chosen = ['IP'];
+  for (const candidate of columnsByImportance(kind, rows).filter(name => names.includes(name))) {
+    const widened = names.filter(name => name === candidate || chosen.includes(name));
+    if (tableWidth(cells(widened)) <= terminalWidth) chosen = widened;
+  }
+
+  return mysqlTable(cells(chosen));
+}
+
+function columnsByImportance(kind: keyof typeof PREFERRED_COLUMNS, rows: readonly Row[]): string[] {
   const unusual = Object.keys(HEALTHY_VALUES).filter(name =>
     rows.some(row => (row[name] ?? HEALTHY_VALUES[name]) !== HEALTHY_VALUES[name]),
   );
-  const wanted = PREFERRED_COLUMNS[kind].flatMap(name => (name === 'Alive' ? [name, ...unusual] : [name]));
-  let chosen = ['IP'];
-  for (const name of [...(several ? ['HeartbeatPort'] : []), ...wanted].filter(one => names.includes(one))) {
-    const more = names.filter(one => one === name || chosen.includes(one));
-    if (tableWidth(cells(more)) <= terminalWidth) chosen = more;
-  }
-  return mysqlTable(cells(chosen));
+  const preferred = PREFERRED_COLUMNS[kind].flatMap(name => (name === 'Alive' ? [name, ...unusual] : [name]));
+
+  // Only the port tells several nodes of one machine apart.
+  const hasSharedAddress = new Set(rows.map(row => row['IP'])).size < rows.length;
+  return hasSharedAddress ? ['HeartbeatPort', ...preferred] : preferred;
 }
 
 type Rows = readonly Readonly<Record<string, string>>[];
@@ -81,7 +90,9 @@ const healthyValue = (name: string): string => (name === 'SystemDecommissioned' 
  * Returns the columns of `HEALTH_COLUMNS` in which some row has a value worth showing; all columns if there are none.
  */
 export function healthColumns(rows: Rows): string[] {
-  const all = [...new Set(rows.flatMap(row => Object.keys(row)))];
-  const key = HEALTH_COLUMNS.filter(name => rows.some(row => ![undefined, '', healthyValue(name)].includes(row[name])));
-  return key.length === 0 ? all : key;
+  const allNames = [...new Set(rows.flatMap(row => Object.keys(row)))];
+  const informative = HEALTH_COLUMNS.filter(name =>
+    rows.some(row => ![undefined, '', healthyValue(name)].includes(row[name])),
+  );
+  return informative.length === 0 ? allNames : informative;
 }

@@ -33,8 +33,10 @@ export function renderNoteForLog(given: Note, colour: ColourMode): string {
   const { severity, kind, code, message, detail, hint } = note;
   const label = code ?? (kind === null ? severity : `${kind}:`);
   const where = escapeControlCharacters(colonSeparatedPrefix(affectedHostsText(note), step));
+  const styledLabel = styledText(colour, SEVERITY_STYLES[severity], escapeControlCharacters(label));
+
   return [
-    `${where}${styledText(colour, SEVERITY_STYLES[severity], escapeControlCharacters(label))} ${escapeControlCharacters(message)}`,
+    `${where}${styledLabel} ${escapeControlCharacters(message)}`,
     ...detail.map(line => `    | ${escapeControlCharacters(line)}`),
     ...(hint === '' ? [] : [`    ${escapeControlCharacters(hint)}`]),
   ].join('\n');
@@ -67,6 +69,7 @@ export function renderNoteForTerminal(
   const text = `${messageWithHostPrefix(note)}${code === null ? '' : ` ${code}`}`;
   const [head = '', ...rest] = firstLines(messageLines, wrapText(text, 2));
   const explanation = [...detailLines(detail), ...(hint === '' ? [] : wrapText(hint, 2))];
+
   return [
     `${mark} ${head.trimStart()}`,
     ...rest,
@@ -85,7 +88,7 @@ export function fitNotesToScreen(
   notes: readonly (readonly string[])[],
   room: number,
 ): { readonly lines: string[]; readonly omissionNotice: string } {
-  const shown = notes.filter((_, at) => at === 0 || notes.slice(0, at + 1).flat().length <= room);
+  const shown = notes.filter((_, index) => index === 0 || notes.slice(0, index + 1).flat().length <= room);
   const count = notes.length - shown.length;
   return {
     lines: shown.flat().slice(0, room),
@@ -104,8 +107,9 @@ function detailLines(detail: readonly string[]): string[] {
     if (shown.flat().length + lines.length > DETAIL_LINES) break;
     shown.push(lines);
   }
-  const left = detail.length - shown.length;
-  return [...shown.flat(), ...(left > 0 ? [`  | … ${plural(left, 'more line')}`] : [])];
+
+  const omitted = detail.length - shown.length;
+  return [...shown.flat(), ...(omitted > 0 ? [`  | … ${plural(omitted, 'more line')}`] : [])];
 }
 
 /** Renders a note as an item of a list, with its detail below it. */
@@ -132,21 +136,22 @@ export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] 
   const { kind, code, message } = note;
   const where =
     [affectedHostsText(note), stepWithoutHost(note)].filter(part => part !== null).join(', ') || 'The cluster';
-  return [
-    `**${escapeMarkdown(where)}:** ${sentenceAsMarkdown(`${colonSeparatedPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
-    ...(cause === undefined
-      ? []
-      : [
-          `**Most likely cause:** ${sentenceAsMarkdown(cause.message)} Seen: ${escapeMarkdown(cause.detail.join(' '))}`,
-        ]),
-    `**Next:** ${hintAsMarkdown(cause ?? note)}`,
-  ];
+  const text = sentenceAsMarkdown(`${colonSeparatedPrefix(kind)}${message}`);
+  const paragraphs = [`**${escapeMarkdown(where)}:** ${text}${code === null ? '' : ` \`${code}\``}`];
+
+  if (cause !== undefined) {
+    const evidence = escapeMarkdown(cause.detail.join(' '));
+    paragraphs.push(`**Most likely cause:** ${sentenceAsMarkdown(cause.message)} Seen: ${evidence}`);
+  }
+
+  return [...paragraphs, `**Next:** ${hintAsMarkdown(cause ?? note)}`];
 }
 
 /** Returns a warning box that lists the changes that a deploy postpones to a later run, followed by their details. */
 export function postponedChangesBox(cutPriority: number, waiting: readonly Problem[] | undefined): PageSection {
   const notes = postponedChangeNotes(waiting);
   if (notes.length === 0) return EMPTY_PAGE_SECTION;
+
   const detail = notes.flatMap(note => codeFence(note.detail));
   return {
     cutPriority,

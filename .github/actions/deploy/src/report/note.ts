@@ -74,6 +74,7 @@ export function noteFromDeviation(deviation: Deviation, cluster: string): Note {
   const { severity, node, kind, expected, found, hint, health } = deviation;
   if (deviation.in_maintenance === true)
     return node === null ? noticeNote(`During the maintenance, ${found}`) : maintenanceNote(splitNodeKey(node).host);
+
   const message = deviation.message ?? (health === undefined ? `expected ${expected}, found ${found}.` : found);
   return newNote({ severity, places: [node ?? cluster], kind, message, hint, waysOut: deviation.ways_out });
 }
@@ -98,22 +99,25 @@ export function splitNodeKey(place: string): { readonly host: string; readonly s
  * @param cluster as for `noteFromDeviation`
  */
 export function mergedFindingNotes(findings: readonly Deviation[], cluster: string): Note[] {
-  const all = findings.map(finding => {
+  const entries = findings.map(finding => {
     const note = noteFromDeviation(finding, cluster);
     const isSentence = finding.message !== undefined || finding.health !== undefined;
     return { note, isSentence, ...splitNodeKey(note.places[0] ?? '') };
   });
-  const groups = groupBy(all, ({ note: { severity, kind, message, hint }, host, service }) =>
+  const groups = groupBy(entries, ({ note: { severity, kind, message, hint }, host, service }) =>
     JSON.stringify([severity, kind, service, hint, keyWithoutHost(message, host)]),
   );
+
   return [...groups.values()].map(group => {
     const [{ note, isSentence, host, service }] = group;
-    const places = [...new Set(group.map(one => one.host))];
+    const places = [...new Set(group.map(entry => entry.host))];
+
     // "expected …, found …" has no subject. Only an address with a port names its node, and others may be any machine's.
     const namesHost = isSentence
       ? indexOfAddress(note.message, host) >= 0
       : note.message.includes(` ${bracketIpv6(host)}:`);
     if (places.length === 1 && !namesHost) return note;
+
     // A sentence that names its machine also says FE or BE, but not which of several BEs.
     const label = namesHost && !/-\d+$/.test(service ?? '') ? null : service;
     const merged = { ...note, places, message: `${colonSeparatedPrefix(label)}${note.message}` };
@@ -140,6 +144,7 @@ export function mergeNotes(notes: readonly Note[], distinguish: (note: Note) => 
       note.places[0] ?? null,
     ),
   );
+
   return [...groups.values()].map(group => ({
     ...group[0],
     places: [...new Set(group.flatMap(({ places }) => places))],
@@ -173,8 +178,10 @@ export const colonSeparatedPrefix = (...parts: readonly (string | null)[]): stri
  * @param addresses of all machines
  */
 export function mergeSentencesAcrossHosts(texts: readonly string[], addresses: ReadonlySet<string>): string[] {
-  const told = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
-  return [...groupBy(told, ({ text, host }) => keyWithoutHost(text, host)).values()].map(([{ text }, ...others]) => {
+  const sentences = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
+  const groups = groupBy(sentences, ({ text, host }) => keyWithoutHost(text, host));
+
+  return [...groups.values()].map(([{ text }, ...others]) => {
     const hosts = others.flatMap(({ host }) => host ?? []);
     return withOtherHosts(text, hosts);
   });

@@ -10,7 +10,7 @@ import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type P
 import type { PlannedStep, StepOutcome, StepReport, WaveReport } from './run-report.ts';
 
 /**
- * One row of the plan as users see it. It merges consecutive waves (groups of steps that run in parallel) that do the
+ * A row of the plan as users see it. It merges consecutive waves (groups of steps that run in parallel) that do the
  * same thing to different nodes.
  */
 interface PlanPhase {
@@ -55,55 +55,69 @@ interface WaveGroup {
   supportingStepSeconds: number;
 }
 
-export function groupWavesIntoPhases(all: readonly WaveReport[]): PlanPhase[] {
+/** Groups the waves of a plan into the phases that people read. Hidden steps appear in no phase. */
+export function groupWavesIntoPhases(waves: readonly WaveReport[]): PlanPhase[] {
   const groups: WaveGroup[] = [];
-  const told = new Set<string>();
-  let waiting: string[] = [];
-  let supportSeconds = 0;
-  for (const wave of all.filter(({ steps }) => !steps.every(({ action }) => HIDDEN_ACTIONS.has(action)))) {
-    if (wave.steps.every(({ action }) => SUPPORTING_ACTIONS.has(action))) {
+  const listedTitles = new Set<string>();
+  // Supporting steps wait here for the phase that follows them.
+  let pendingTitles: string[] = [];
+  let pendingSeconds = 0;
+
+  for (const wave of waves) {
+    if (hasOnlyActions(wave, HIDDEN_ACTIONS)) continue;
+
+    if (hasOnlyActions(wave, SUPPORTING_ACTIONS)) {
       // List each supporting step only once, although an upgrade switches tablet balancing off again after each FE.
-      if (!told.has(wave.title)) waiting.push(wave.title);
-      told.add(wave.title);
-      supportSeconds += secondsOfWave(wave);
+      if (!listedTitles.has(wave.title)) pendingTitles.push(wave.title);
+      listedTitles.add(wave.title);
+      pendingSeconds += secondsOfWave(wave);
       continue;
     }
+
     const last = groups.at(-1);
     if (last !== undefined && endsReboot(wave, last)) {
       last.startsAfterReboot.push(...wave.steps.map(({ title }) => title));
       last.supportingStepSeconds += secondsOfWave(wave);
       continue;
     }
+
     const key = phaseKey(wave);
-    const group =
-      last?.phaseKey === key
-        ? last
-        : {
-            phaseKey: key,
-            waves: [],
-            stepsBefore: new Set<string>(),
-            stepsAfter: new Set<string>(),
-            startsAfterReboot: [],
-            supportingStepSeconds: 0,
-          };
+    const group = last?.phaseKey === key ? last : emptyWaveGroup(key);
     if (group !== last) groups.push(group);
     group.waves.push(wave);
-    group.supportingStepSeconds += supportSeconds;
-    supportSeconds = 0;
-    for (const title of waiting) group.stepsBefore.add(title);
-    waiting = [];
+
+    for (const title of pendingTitles) group.stepsBefore.add(title);
+    group.supportingStepSeconds += pendingSeconds;
+    pendingTitles = [];
+    pendingSeconds = 0;
   }
+
   const last = groups.at(-1);
-  for (const title of waiting) last?.stepsAfter.add(title);
-  if (last !== undefined) last.supportingStepSeconds += supportSeconds;
+  if (last !== undefined) {
+    for (const title of pendingTitles) last.stepsAfter.add(title);
+    last.supportingStepSeconds += pendingSeconds;
+  }
+
   return groups.map(phaseOf);
 }
+
+const hasOnlyActions = ({ steps }: WaveReport, actions: ReadonlySet<StepAction>): boolean =>
+  steps.every(({ action }) => actions.has(action));
+
+const emptyWaveGroup = (key: string): WaveGroup => ({
+  phaseKey: key,
+  waves: [],
+  stepsBefore: new Set(),
+  stepsAfter: new Set(),
+  startsAfterReboot: [],
+  supportingStepSeconds: 0,
+});
 
 /** Whether the wave only starts the nodes of the machine that has just rebooted. */
 const endsReboot = ({ steps }: WaveReport, { waves }: WaveGroup): boolean =>
   steps.every(
     ({ action, host }) =>
-      action === 'start' && waves.at(-1)?.steps.some(one => one.action === 'reboot' && one.host === host),
+      action === 'start' && waves.at(-1)?.steps.some(step => step.action === 'reboot' && step.host === host),
   );
 
 const secondsOfWave = ({ steps }: WaveReport): number => Math.max(...steps.map(step => step.seconds));
@@ -125,6 +139,7 @@ function phaseOf({ waves, stepsBefore, stepsAfter, startsAfterReboot, supporting
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = steps.flatMap(({ host }) => host ?? []);
   const seconds = waves.reduce((sum, wave) => sum + secondsOfWave(wave), supportingStepSeconds);
+
   return {
     title: titleOf(waves),
     // If the hosts are handled one after another, list them in that order; otherwise sort them by address.
@@ -143,15 +158,21 @@ function titleOf(waves: readonly WaveReport[]): string {
   const [first] = steps;
   if (first === undefined || steps.length === 1) return first?.title ?? '';
   if (steps.every(({ service }) => kindOf(service) === 'tool')) return waves[0]?.title ?? '';
-  const together = Math.max(...waves.map(wave => wave.steps.length));
-  const pace = waves.length === 1 ? 'together' : together === 1 ? 'one at a time' : `up to ${together} at a time`;
-  const named = steps.map(({ action, service }) => ({
+
+  const phrases = steps.map(({ action, service }) => ({
     verb: ACTION_PHRASES[action] ?? actionWord(action),
     kind: kindOf(service),
   }));
-  const groups = groupBy(named, ({ verb, kind }) => `${verb} ${kind}`);
+  const groups = groupBy(phrases, ({ verb, kind }) => `${verb} ${kind}`);
   const parts = [...groups.values()].map(group => `${group[0].verb} ${plural(group.length, group[0].kind)}`);
-  return `${parts.join(', ')}, ${pace}`;
+  return `${parts.join(', ')}, ${paceOf(waves)}`;
+}
+
+function paceOf(waves: readonly WaveReport[]): string {
+  if (waves.length === 1) return 'together';
+
+  const mostAtOnce = Math.max(...waves.map(wave => wave.steps.length));
+  return mostAtOnce === 1 ? 'one at a time' : `up to ${mostAtOnce} at a time`;
 }
 
 /** A phase's title uses these phrases for the actions that one verb cannot describe. */
@@ -180,10 +201,11 @@ function remainingCapacity(waves: readonly WaveReport[]): string[] {
   const impacts = waves.flatMap(({ impact }) => (impact === null || impact.down.length === 0 ? [] : [impact]));
   const [worst] = impacts.toSorted((a, b) => spareNodes(a) - spareNodes(b));
   if (worst === undefined) return [];
-  const own = new Set(waves.flatMap(({ steps }) => steps.map(({ host, service }) => `${host}/${service}`)));
-  const others = [...new Set(impacts.flatMap(({ down }) => down))].filter(node => !own.has(node));
-  const [, ...left] = availabilityImpactPhrases(worst);
-  return [...left, ...(others.length === 0 ? [] : [`also down: ${others.join(', ')}`])];
+
+  const ownNodes = new Set(waves.flatMap(({ steps }) => steps.map(({ host, service }) => `${host}/${service}`)));
+  const others = [...new Set(impacts.flatMap(({ down }) => down))].filter(node => !ownNodes.has(node));
+  const [, ...remaining] = availabilityImpactPhrases(worst);
+  return [...remaining, ...(others.length === 0 ? [] : [`also down: ${others.join(', ')}`])];
 }
 
 const spareNodes = ({ quorum, replicas }: WaveAvailabilityImpact): number =>
@@ -210,11 +232,15 @@ const MAX_NAMED_NODES = 4;
 export function availabilityImpactPhrases(impact: WaveAvailabilityImpact | null): string[] {
   if (impact === null || impact.down.length === 0) return [];
   const { down, quorum, replicas, next_failure } = impact;
+
   const where = replicas?.tables === undefined ? '' : ` in ${abbreviateList(replicas.tables, 1)}`;
-  const fe = down.some(node => node.endsWith('/starrocks-fe'));
+  const stopsFrontend = down.some(node => node.endsWith('/starrocks-fe'));
+
   return [
     abbreviateList(down, MAX_NAMED_NODES),
-    ...(fe && quorum !== null ? [`${quorum.up} of ${quorum.all} followers up, ${quorum.needed} needed`] : []),
+    ...(stopsFrontend && quorum !== null
+      ? [`${quorum.up} of ${quorum.all} followers up, ${quorum.needed} needed`]
+      : []),
     ...(replicas !== null && replicas.away > 0
       ? [`${plural(replicas.away, 'BE')} away, ${replicas.left} of ${replicas.all} replicas left${where}`]
       : []),
@@ -232,24 +258,28 @@ export const describeImpactOnClients = (waves: readonly Pick<WaveReport, 'impact
  * @param steps outcomes of the steps; [] for a plan that has not run
  */
 export function phaseTable(waves: readonly WaveReport[], steps: readonly StepReport[] = []): PageSection {
-  const all = groupWavesIntoPhases(waves);
-  if (all.length === 0) return EMPTY_PAGE_SECTION;
-  const outcomes = new Map(steps.filter(({ outcome }) => outcome !== 'planned').map(one => [one.title, one.outcome]));
-  const last = outcomes.size === 0 ? 'Takes about' : 'Outcome';
+  const phases = groupWavesIntoPhases(waves);
+  if (phases.length === 0) return EMPTY_PAGE_SECTION;
+
+  const begunSteps = steps.filter(({ outcome }) => outcome !== 'planned');
+  const outcomes = new Map(begunSteps.map(({ title, outcome }) => [title, outcome]));
+  const isPlan = outcomes.size === 0;
+  const lastColumn = isPlan ? 'Takes about' : 'Outcome';
+
   return {
     cutPriority: 4,
     nounForLines: 'phases',
-    linesBefore: ['### In this order', '', ...markdownHeader(['#', 'What', 'Machines', 'Still available', last])],
-    body: all.map((phase, at) =>
+    linesBefore: ['### In this order', '', ...markdownHeader(['#', 'What', 'Machines', 'Still available', lastColumn])],
+    body: phases.map((phase, index) =>
       markdownRow([
-        String(at + 1),
+        String(index + 1),
         whatCell(phase),
         addressRangesAsMarkdown(phase.hosts),
         phase.availabilityPhrases.map(escapeMarkdown).join('<br>'),
-        outcomes.size === 0 ? durationCell(phase.expectedSeconds) : outcomeCell(phase, outcomes),
+        isPlan ? durationCell(phase.expectedSeconds) : outcomeCell(phase, outcomes),
       ]),
     ),
-    linesAfter: ['', ...(outcomes.size === 0 ? [UPLOAD_NOTICE, '', ...clientEffectLines(waves)] : [])],
+    linesAfter: ['', ...(isPlan ? [UPLOAD_NOTICE, '', ...clientEffectLines(waves)] : [])],
   };
 }
 
@@ -257,17 +287,21 @@ const UPLOAD_NOTICE =
   'First, the deploy uploads files and pulls images on every machine: if that fails, no node is touched. Nodes with much data take longer.';
 
 function clientEffectLines(waves: readonly WaveReport[]): string[] {
-  const noticed = describeImpactOnClients(waves).map(one => `- ${escapeMarkdown(one)}`);
+  const noticed = describeImpactOnClients(waves).map(sentence => `- ${escapeMarkdown(sentence)}`);
   return noticed.length === 0 ? [] : ['Clients notice this:', '', ...noticed, ''];
 }
 
-function whatCell({ title: what, reasons, stepsBefore, stepsAfter }: PlanPhase): string {
-  const small = (label: string, titles: readonly string[]): string[] =>
+function whatCell({ title, reasons, stepsBefore, stepsAfter }: PlanPhase): string {
+  const smallPrint = (label: string, titles: readonly string[]): string[] =>
     titles.length === 0 ? [] : [`<sub>${label}: ${titles.map(escapeMarkdown).join('; ')}</sub>`];
-  const why = `${reasons.slice(0, MAX_REASONS).map(escapeMarkdown).join('; ')}${reasons.length > MAX_REASONS ? ' …' : ''}`;
-  return [`**${escapeMarkdown(what)}**`, why, ...small('first', stepsBefore), ...small('afterwards', stepsAfter)].join(
-    '<br>',
-  );
+  const shownReasons = reasons.slice(0, MAX_REASONS).map(escapeMarkdown).join('; ');
+
+  return [
+    `**${escapeMarkdown(title)}**`,
+    `${shownReasons}${reasons.length > MAX_REASONS ? ' …' : ''}`,
+    ...smallPrint('first', stepsBefore),
+    ...smallPrint('afterwards', stepsAfter),
+  ].join('<br>');
 }
 
 const MAX_REASONS = 3;
@@ -288,6 +322,9 @@ const OUTCOME_LABELS: readonly (readonly [StepOutcome, string])[] = [
 function outcomeCell({ steps }: PlanPhase, outcomes: ReadonlyMap<string, StepOutcome>): string {
   const count = (outcome: StepOutcome) =>
     steps.filter(title => (outcomes.get(title) ?? 'not-begun') === outcome).length;
-  const found = OUTCOME_LABELS.filter(([outcome]) => count(outcome) > 0);
-  return found.map(([outcome, word]) => (found.length === 1 ? word : `${word}:&nbsp;${count(outcome)}`)).join('<br>');
+
+  const labels = OUTCOME_LABELS.filter(([outcome]) => count(outcome) > 0);
+  return labels
+    .map(([outcome, label]) => (labels.length === 1 ? label : `${label}:&nbsp;${count(outcome)}`))
+    .join('<br>');
 }

@@ -51,10 +51,10 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
   const { warnings = [], privileged = NO_PRIVILEGED_CHANGES } = context;
   const isPrivileged = hasPrivilegedChanges(privileged);
   if (review.changesNothing && warnings.length === 0 && !isPrivileged) {
-    return [planCommentMarker(review.clusterName), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join(
-      '\n',
-    );
+    const line = `✅ **${headingText(review)}** ${forCommit(context)}`;
+    return [planCommentMarker(review.clusterName), line, ''].join('\n');
   }
+
   const sections = [
     allOrNothingPageSection(0, [planCommentMarker(review.clusterName)]),
     privilegedChangesBox(privileged),
@@ -84,11 +84,9 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
     diffsSection(review.fileChanges),
     allOrNothingPageSection(1, [footer(review), '']),
   ];
-  return markdownPage(
-    sections,
-    limit,
-    limit === GITHUB_TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all',
-  );
+
+  const whereToFindAll = limit === GITHUB_TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all';
+  return markdownPage(sections, limit, whereToFindAll);
 }
 
 /** Renders the pull request comment that says that planning failed. It replaces the earlier plan, which is outdated. */
@@ -106,6 +104,7 @@ export function failedPlanComment(
     '',
     forCommit({ commit }),
   ];
+
   const sections = [
     allOrNothingPageSection(0, [planCommentMarker(cluster)]),
     privilegedChangesBox(privileged),
@@ -130,19 +129,21 @@ export const removedClusterComment = (cluster: string, file: string, commit: str
     '',
   ].join('\n');
 
-const headingEmoji = ({ problems, postponed, dangers }: Review): string =>
-  problems.length > 0 ? '❌' : postponed.length + dangers.length > 0 ? '⚠️' : '📝';
+function headingEmoji({ problems, postponed, dangers }: Review): string {
+  if (problems.length > 0) return '❌';
+  return postponed.length + dangers.length > 0 ? '⚠️' : '📝';
+}
 
 const headingText = ({ clusterName, headline }: Review): string =>
   `${escapeMarkdown(clusterName)}: ${escapeMarkdown(headline)}`;
 
-function refusalBox(all: readonly Problem[]): PageSection {
-  if (all.length === 0) return EMPTY_PAGE_SECTION;
+function refusalBox(problems: readonly Problem[]): PageSection {
+  if (problems.length === 0) return EMPTY_PAGE_SECTION;
   return {
     cutPriority: 1,
     nounForLines: 'reasons',
     linesBefore: ['> [!CAUTION]', '> **A deploy would refuse this.**  '],
-    body: mergedProblemNotes(all).map(noteAsAlertBoxLine),
+    body: mergedProblemNotes(problems).map(noteAsAlertBoxLine),
     linesAfter: [''],
   };
 }
@@ -158,47 +159,50 @@ const CHANGE_LABELS: Record<HostTableRow['change'], string> = {
 /**
  * Returns the table of machines that change. Machines with the same changes share a row; unchanged ones are counted.
  */
-function machinesSection(all: readonly HostTableRow[]): PageSection {
-  const touched = all.filter(host => host.change !== 'unchanged');
-  const rest = all.length - touched.length;
+function machinesSection(hosts: readonly HostTableRow[]): PageSection {
+  const touched = hosts.filter(host => host.change !== 'unchanged');
   if (touched.length === 0) return EMPTY_PAGE_SECTION;
-  const come = touched.some(host => host.change === 'new');
+
+  const showsPorts = touched.some(host => host.change === 'new');
   // Collapse the table if machines are only changed, because the list of steps already shows those changes.
-  const closed = touched.every(host => host.change === 'changed');
-  const alike = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
-  const unchanged = rest > 0 ? [`${plural(rest, 'machine')} unchanged.`, ''] : [];
+  const isCollapsed = touched.every(host => host.change === 'changed');
+  const groups = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
+
+  const unchangedCount = hosts.length - touched.length;
+  const unchanged = unchangedCount > 0 ? [`${plural(unchangedCount, 'machine')} unchanged.`, ''] : [];
+
   return {
     cutPriority: 3,
     nounForLines: 'machines',
     linesBefore: [
-      ...(closed
+      ...(isCollapsed
         ? ['<details>', `<summary>${plural(touched.length, 'machine changes', 'machines change')}</summary>`]
         : ['### Machines']),
       '',
-      ...markdownHeader(['Machine', '', 'Role', ...(come ? ['Ports'] : []), 'What happens']),
+      ...markdownHeader(['Machine', '', 'Role', ...(showsPorts ? ['Ports'] : []), 'What happens']),
     ],
-    body: [...alike.values()].map(([host, ...others]) =>
+    body: [...groups.values()].map(([host, ...others]) =>
       markdownRow([
         addressRangesAsMarkdown([host, ...others].map(({ address }) => address)),
         CHANGE_LABELS[host.change],
         escapeMarkdown(host.rolesText),
-        ...(come ? [escapeMarkdown(host.portsText)] : []),
+        ...(showsPorts ? [escapeMarkdown(host.portsText)] : []),
         host.stepClauses.map(escapeMarkdown).join('<br>'),
       ]),
     ),
-    linesAfter: ['', ...unchanged, ...(closed ? ['</details>', ''] : [])],
+    linesAfter: ['', ...unchanged, ...(isCollapsed ? ['</details>', ''] : [])],
   };
 }
 
 /** Lists changes to settings of the deploy itself, which appear in no diff of a machine's files. */
-const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
-  all.length === 0
+const settingsSection = (changes: readonly DeploySettingChange[]): PageSection =>
+  changes.length === 0
     ? EMPTY_PAGE_SECTION
     : {
         cutPriority: 3,
         nounForLines: 'settings',
         linesBefore: ['### Settings of the deploy', '', ...markdownHeader(['Setting', 'Machines', 'Before', 'After'])],
-        body: all.map(({ name, hosts, oldValue, newValue }) =>
+        body: changes.map(({ name, hosts, oldValue, newValue }) =>
           markdownRow([
             `\`${name}\``,
             hosts.length === 0 ? 'all' : escapedAddresses(hosts),
@@ -209,33 +213,35 @@ const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
         linesAfter: [''],
       };
 
-const phasesSection = (all: readonly WaveWithImpact[]): PageSection =>
-  phaseTable(all.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) })));
+const phasesSection = (waves: readonly WaveWithImpact[]): PageSection =>
+  phaseTable(waves.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) })));
 
-function drawingSection(lines: readonly string[] | null, summary: string, otherwise: string): PageSection {
-  if (lines === null && otherwise === '') return EMPTY_PAGE_SECTION;
-  const before =
+function drawingSection(lines: readonly string[] | null, summary: string, fallback: string): PageSection {
+  if (lines === null && fallback === '') return EMPTY_PAGE_SECTION;
+
+  const content =
     lines === null
-      ? [otherwise, '']
+      ? [fallback, '']
       : [`<details><summary>${summary}</summary>`, '', '```mermaid', ...lines, '```', '', '</details>', ''];
   // Make the drawing a single entry of `body`, so that a page that is too long drops all of it and not a part: Mermaid
   // cannot render half a drawing.
-  return { cutPriority: 6, nounForLines: 'drawing', linesBefore: [], body: [before.join('\n')], linesAfter: [] };
+  return { cutPriority: 6, nounForLines: 'drawing', linesBefore: [], body: [content.join('\n')], linesAfter: [] };
 }
 
 const escapedAddresses = (hosts: readonly string[]): string => escapeMarkdown(addressRangeText(hosts));
 
 /** Returns the section with the file diffs. Short diffs come first, so that a long one does not take all the space. */
-const diffsSection = (all: readonly FileChange[]): PageSection => ({
+const diffsSection = (changes: readonly FileChange[]): PageSection => ({
   cutPriority: 7,
   nounForLines: 'diffs',
   linesBefore: [],
-  body: all.map(foldedDiff).toSorted((a, b) => a.length - b.length),
+  body: changes.map(foldedDiff).toSorted((a, b) => a.length - b.length),
   linesAfter: [],
 });
 
 function foldedDiff({ path, hosts, diff }: FileChange): string {
   const where = hosts.length === 0 ? '' : ` on ${escapedAddresses(hosts)}`;
+
   return [
     `<details><summary><code>${escapeMarkdown(path)}</code>${where}</summary>`,
     ...codeFence(diff.replace(/\n$/, '').split('\n'), 'diff'),
@@ -249,8 +255,10 @@ const forCommit = ({ commit }: Pick<PlanCommentContext, 'commit'>): string =>
   `<sub>For commit ${escapeMarkdown(commit.slice(0, 12))}.</sub>`;
 
 /** Returns the line that names the compared commits. Readers need it, because a newer commit may have another plan. */
-const comparedCommits = ({ commit, baseCommit }: PlanCommentContext): string =>
-  `<sub>${commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`} with ${escapeMarkdown(baseCommit.slice(0, 12) || 'nothing')}.</sub>`;
+function comparedCommits({ commit, baseCommit }: PlanCommentContext): string {
+  const opening = commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`;
+  return `<sub>${opening} with ${escapeMarkdown(baseCommit.slice(0, 12) || 'nothing')}.</sub>`;
+}
 
 const footer = ({ planDigest }: Review): string =>
   `<sub>Assumes that the machines match the base; the deploy makes a new plan from their real state. Plan digest ${escapeMarkdown(planDigest.slice(0, 16))}.</sub>`;
@@ -271,13 +279,14 @@ const MERMAID_CLASSES: Partial<Record<HostTableRow['change'], string>> = {
 /** Returns the cluster as a drawing that marks new and changing machines; null if it is too large. */
 function clusterDrawing(hosts: readonly HostTableRow[]): string[] | null {
   if (hosts.length > MAX_DRAWN_MACHINES) return null;
+
   return [
     'flowchart LR',
-    ...hosts.map((host, at) => {
+    ...hosts.map((host, index) => {
       const kind = MERMAID_CLASSES[host.change];
       const mark = kind === undefined ? '' : `:::${kind}`;
       const word = host.change === 'unchanged' ? '' : `<br/>${host.change}`;
-      return `  h${at}["${mermaidLabel(host.address)}<br/>${mermaidLabel(host.rolesText)}${word}"]${mark}`;
+      return `  h${index}["${mermaidLabel(host.address)}<br/>${mermaidLabel(host.rolesText)}${word}"]${mark}`;
     }),
     ...rowLinks(hosts.length),
     '  classDef fresh stroke:#1a7f37,stroke-width:3px',
@@ -291,9 +300,9 @@ function clusterDrawing(hosts: readonly HostTableRow[]): string[] | null {
 const MACHINES_PER_ROW = 4;
 
 function rowLinks(count: number): string[] {
-  const starts = Array.from({ length: Math.ceil(count / MACHINES_PER_ROW) }, (_, at) => at * MACHINES_PER_ROW);
+  const starts = Array.from({ length: Math.ceil(count / MACHINES_PER_ROW) }, (_, index) => index * MACHINES_PER_ROW);
   return starts
-    .map(start => Array.from({ length: Math.min(MACHINES_PER_ROW, count - start) }, (_, at) => `h${start + at}`))
+    .map(start => Array.from({ length: Math.min(MACHINES_PER_ROW, count - start) }, (_, index) => `h${start + index}`))
     .filter(row => row.length > 1)
     .map(row => `  ${row.join(' ~~~ ')}`);
 }

@@ -49,6 +49,7 @@ export const privilegedChangesBox = (changes: PrivilegedChanges): PageSection =>
 /** Returns the same for a terminal or a log, with an empty line at its end; '' if nothing has changed. */
 export function privilegedChangesText(changes: PrivilegedChanges): string {
   if (!hasPrivilegedChanges(changes)) return '';
+
   const entries = entriesOf(changes).flatMap(entry => wrapWithHangingIndent('  - ', escapeControlCharacters(entry)));
   return [...wrapText(HEADING, 0), ...entries, '', ''].join('\n');
 }

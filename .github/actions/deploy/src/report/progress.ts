@@ -49,18 +49,21 @@ export function renderProgressLines(
   { size, now, colour }: Omit<ProgressScreen, 'write'>,
 ): string[] {
   const { columns, rows } = size();
+
   // Several hosts may wait for the same thing.
   const tasks = groupBy(
     events.filter(event => event.activity !== ''),
     progressText,
   );
   const busy = [...tasks.values()].map(([first]) => first);
+
   const room = Math.max(1, rows - 2);
   const shown = busy.length <= room ? busy : busy.toSorted((a, b) => a.startedAtMs - b.startedAtMs).slice(0, room - 1);
+
   const lines = shown.map(event => {
     const time = ` ${durationText(now() - event.startedAtMs)}`;
-    const doing = truncateToWidth(progressText(event), Math.max(1, columns - textWidth(time) - 1));
-    return `${doing}${styledText(colour, 'dim', time)}`;
+    const activity = truncateToWidth(progressText(event), Math.max(1, columns - textWidth(time) - 1));
+    return `${activity}${styledText(colour, 'dim', time)}`;
   });
   return shown.length === busy.length ? lines : [...lines, `… and ${busy.length - shown.length} more`];
 }
@@ -68,19 +71,22 @@ export function renderProgressLines(
 /** Draws one line for each busy host, with its task and time, and replaces it in place. */
 export function createLiveProgressView(screen: ProgressScreen): ProgressView {
   const events = new Map<string, ProgressEvent>();
-  let drawn = 0;
+  let drawnLineCount = 0;
   /** The output that is held back while the view is hidden; null while the view is visible. */
-  let kept: string | null = null;
-  const clear = () => (drawn === 0 ? '' : `\x1b[${drawn}A\x1b[J`);
+  let heldBack: string | null = null;
+
+  const clear = () => (drawnLineCount === 0 ? '' : `\x1b[${drawnLineCount}A\x1b[J`);
   const draw = (above: string) => {
-    if (kept !== null) {
-      kept += above;
+    if (heldBack !== null) {
+      heldBack += above;
       return;
     }
+
     const lines = renderProgressLines([...events.values()], screen);
     screen.write(`${clear()}${above}${lines.map(line => `${line}\n`).join('')}`);
-    drawn = lines.length;
+    drawnLineCount = lines.length;
   };
+
   return {
     show(event) {
       events.set(event.host, event);
@@ -90,17 +96,17 @@ export function createLiveProgressView(screen: ProgressScreen): ProgressView {
     print: line => draw(`${line}\n`),
     hide() {
       screen.write(clear());
-      drawn = 0;
-      kept = '';
+      drawnLineCount = 0;
+      heldBack = '';
       return () => {
-        const above = kept ?? '';
-        kept = null;
+        const above = heldBack ?? '';
+        heldBack = null;
         draw(above);
       };
     },
     done() {
       screen.write(clear());
-      drawn = 0;
+      drawnLineCount = 0;
       events.clear();
     },
   };

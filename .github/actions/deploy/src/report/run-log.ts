@@ -15,7 +15,7 @@ import {
 } from './note.ts';
 import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
-import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
+import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
 import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
@@ -51,21 +51,18 @@ const STEP_STYLES: Record<StepOutcome, TextStyle> = {
 export function renderRunAsPlainText(
   report: RunReport,
   colour: ColourMode,
-  room: TableWidthLimit = UNLIMITED_TABLE_WIDTH,
+  widthLimit: TableWidthLimit = UNLIMITED_TABLE_WIDTH,
 ): string {
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const logged = (notes: readonly Note[]) => notes.map(note => renderNoteForLog(note, colour));
   const verdict = verdictText(report);
   const asHeadline = (text: string): string =>
     paint(isFailedOutcome(report.outcome) || verdict !== '' ? 'red' : 'green', escapeControlCharacters(text));
+
   const blocks = [
     // A mail shows the beginning of this text, and a terminal its end.
     verdict !== '' && reportsOnCluster(report.mode) ? [asHeadline(verdict)] : [],
-    report.steps.map(step => {
-      const time = stepDurationText(step);
-      const outcome = paint(STEP_STYLES[step.outcome], padToWidth(step.outcome.replace('-', ' '), 9));
-      return `${outcome} ${escapeControlCharacters(step.title)}${time === '' ? '' : ` (${time})`}: ${escapeControlCharacters(step.reason)}`;
-    }),
+    report.steps.map(step => stepLine(step, paint)),
     timelineLines(report.timeline),
     report.timeline.length > 0 ? impactLines(report) : [],
     report.timeline.length > 0 ? clientLines(report) : [],
@@ -74,9 +71,9 @@ export function renderRunAsPlainText(
     hostLines(report, paint),
     machineTable(report, paint),
     [
-      nodeTable('frontends', report.frontends, room),
-      nodeTable('backends', report.backends, room),
-      nodeTable('compute_nodes', report.compute_nodes ?? [], room),
+      nodeTable('frontends', report.frontends, widthLimit),
+      nodeTable('backends', report.backends, widthLimit),
+      nodeTable('compute_nodes', report.compute_nodes ?? [], widthLimit),
       mysqlTable(report.proxies ?? []),
       mysqlTable(report.tools ?? []),
     ].filter(table => table !== ''),
@@ -85,39 +82,49 @@ export function renderRunAsPlainText(
     logged(report.diagnoses.map(diagnosisNote)),
     logged(postponedChangeNotes(report.waiting)),
     logged(report.problems.map(problemNote)),
-    report.advice.map(one => paint('dim', escapeControlCharacters(one))),
+    report.advice.map(advice => paint('dim', escapeControlCharacters(advice))),
     [
       ...(report.interruption === undefined ? [] : [escapeControlCharacters(interruptionText(report.interruption))]),
       ...runHeadlines(report).map(asHeadline),
     ],
   ];
-  return `${blocks
-    .filter(block => block.length > 0)
-    .map(block => block.join('\n'))
-    .join('\n\n')}\n`;
+
+  const paragraphs = blocks.filter(block => block.length > 0).map(block => block.join('\n'));
+  return `${paragraphs.join('\n\n')}\n`;
+}
+
+type Paint = (style: TextStyle, text: string) => string;
+
+function stepLine(step: StepReport, paint: Paint): string {
+  const outcome = paint(STEP_STYLES[step.outcome], padToWidth(step.outcome.replace('-', ' '), 9));
+  const duration = stepDurationText(step);
+  const title = `${escapeControlCharacters(step.title)}${duration === '' ? '' : ` (${duration})`}`;
+  return `${outcome} ${title}: ${escapeControlCharacters(step.reason)}`;
 }
 
 /** A diagnosis further down gives the advice for a node that does not answer. */
 function findingNotes(report: RunReport): Note[] {
   const { diagnoses, cluster } = report;
   const isDiagnosed = ({ kind, node }: Deviation): boolean =>
-    (kind === 'dead' || kind === 'silent') && diagnoses.some(one => one.node === node);
+    (kind === 'dead' || kind === 'silent') && diagnoses.some(diagnosis => diagnosis.node === node);
+
   return mergedFindingNotes(
-    ownFindings(report).map(one => (isDiagnosed(one) ? { ...one, hint: '' } : one)),
+    ownFindings(report).map(finding => (isDiagnosed(finding) ? { ...finding, hint: '' } : finding)),
     cluster,
   );
 }
 
-const impactLines = ({ waves }: RunReport): string[] => {
+function impactLines({ waves }: RunReport): string[] {
   const lines = waves.flatMap(({ title, impact }) => {
-    const told = availabilityImpactPhrases(impact);
-    return told.length === 0 ? [] : [`${title}: ${told.join('; ')}`];
+    const phrases = availabilityImpactPhrases(impact);
+    return phrases.length === 0 ? [] : [`${title}: ${phrases.join('; ')}`];
   });
-  const shown = lines.slice(0, MAX_WAVES).map(escapeControlCharacters);
   if (lines.length === 0) return [];
+
+  const shown = lines.slice(0, MAX_WAVES).map(escapeControlCharacters);
   const more = lines.length > MAX_WAVES ? [`and ${lines.length - MAX_WAVES} waves more like these`] : [];
   return ['Down during each step, and what is left:', ...shown, ...more];
-};
+}
 
 const MAX_WAVES = 12;
 
@@ -129,6 +136,7 @@ function clientLines({ waves }: RunReport): string[] {
 /** Lists how the deploy should change SHOW FRONTENDS and SHOW BACKENDS. The verification later checks these changes. */
 function rowLines({ rows }: RunReport): string[] {
   if (rows === null) return [];
+
   const changes = rows.changes.map(({ row, before, after }) => `${row}: ${before ?? 'no row'} → ${after ?? 'no row'}`);
   return [
     'Rows of the cluster, before and after:',
@@ -137,15 +145,16 @@ function rowLines({ rows }: RunReport): string[] {
   ];
 }
 
-function hostLines(report: RunReport, paint: (style: TextStyle, text: string) => string): string[] {
+function hostLines(report: RunReport, paint: Paint): string[] {
   const { hosts } = report;
-  const longest = Math.max(0, ...hosts.map(host => textWidth(escapeControlCharacters(host.address))));
+  const addressWidth = Math.max(0, ...hosts.map(host => textWidth(escapeControlCharacters(host.address))));
+
   return hosts.map(host => {
     const { address, outcome, services } = host;
     const word = paint(HOST_STYLES[outcome], padToWidth(hostOutcomeText(outcome), 14));
     const rest = [services.join(', '), hostRemark(report, host)]
       .filter(part => part !== '')
       .map(escapeControlCharacters);
-    return `${padToWidth(escapeControlCharacters(address), longest)}  ${word} ${rest.join(': ')}`.trimEnd();
+    return `${padToWidth(escapeControlCharacters(address), addressWidth)}  ${word} ${rest.join(': ')}`.trimEnd();
   });
 }

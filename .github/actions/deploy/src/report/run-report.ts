@@ -153,9 +153,9 @@ export interface RunReport {
    * Changes that are left for a later run, each with the reason and with what would allow it; absent if there are none.
    */
   readonly waiting?: readonly Problem[];
-  /** One sentence each about things to know before the approval, such as an outage or a restart of the leader. */
+  /** A sentence for each risk to know before the approval, such as an outage or a restart of the leader. */
   readonly dangers: readonly string[];
-  /** One sentence each about things that are not urgent, such as a newer patch of the release. */
+  /** A sentence for each thing that is not urgent, such as a newer patch of the release. */
   readonly advice: readonly string[];
   /** Absent unless cluster.yaml has `backup`, and the run checks the cluster as `status` does. */
   readonly backups?: NewestBackups;
@@ -218,7 +218,7 @@ export interface AuditRecord {
     readonly ended: string | null;
   }[];
   readonly problems: readonly string[];
-  /** One sentence each, about an outage, an unreachable machine or a freed lock. */
+  /** A sentence for each outage, unreachable machine or freed lock. */
   readonly notes?: readonly string[];
   /** Addresses of removed machines that still have their containers. observe.sh searches the records for this field. */
   readonly removed_while_unreachable?: readonly string[];

@@ -67,9 +67,11 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
   const hasRun = steps.some(({ started }) => started !== null);
   const isPlan = isOpenPlan(report);
   const plan = isPlan ? waves : [];
+
   // A script may be longer than the screen, so it comes first, and only once: when a deploy has made it necessary.
   const script = hasRun && statements !== undefined ? `${statements.map(escapeControlCharacters).join('\n')}\n\n` : '';
   const stopsNodes = plan.some(({ impact }) => impact?.is_routine === true);
+
   const screen = renderScreen(
     {
       headlines: [...runHeadlines(report), ...planBelowVerdict(report, plan)],
@@ -102,6 +104,7 @@ const isOpenPlan = (report: RunReport): boolean =>
  */
 export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null): RunReport {
   if (plan === null || !isOpenPlan(plan)) return report;
+
   // Once the run has begun, a warning may come without the advice that followed it in the plan.
   const isNew = (danger: string): boolean => plan.dangers.every(read => !read.startsWith(danger));
   const uncommitted = report.uncommitted === true && plan.uncommitted !== true;
@@ -117,7 +120,8 @@ export function renderReviewSummaryScreen({ clusterName, headline, ...review }: 
     ...review.dangers.map(warningNote),
     ...effectNotes(waves),
   ];
-  const page = {
+
+  const content = {
     headlines: [`${clusterName}: ${headline}.`],
     waves,
     isPlan: true,
@@ -125,7 +129,7 @@ export function renderReviewSummaryScreen({ clusterName, headline, ...review }: 
     notes,
     whereToFindMore: '',
   };
-  return renderScreen(page, review.problems.length > 0 ? 'red' : 'bold', colour);
+  return renderScreen(content, review.problems.length > 0 ? 'red' : 'bold', colour);
 }
 
 /** Warns of the nodes that the cluster cannot spare, and once of all that its clients notice. */
@@ -133,19 +137,21 @@ function effectNotes(waves: readonly WaveReport[]): Note[] {
   const failures = [
     ...new Set(waves.flatMap(({ impact }) => (impact?.is_routine ? [] : (impact?.next_failure ?? [])))),
   ];
+
   // Drop a warning whose text is contained in another, longer warning.
-  const isPart = (text: string) => (other: string) =>
-    other !== text && other.toLowerCase().includes(text.toLowerCase().replace(/\.$/, ''));
+  const isPartOfAnother = (text: string): boolean =>
+    failures.some(longer => longer !== text && longer.toLowerCase().includes(text.toLowerCase().replace(/\.$/, '')));
+
   const noticed = describeImpactOnClients(waves);
   return [
-    ...failures.filter(text => !failures.some(isPart(text))).map(warningNote),
+    ...failures.filter(text => !isPartOfAnother(text)).map(warningNote),
     ...(noticed.length === 0 ? [] : [warningNote(noticed.join(' '))]),
   ];
 }
 
 /** Keeps only the first diagnosis of each node, which is its most likely cause. */
-const mostLikelyCauses = (all: RunReport['diagnoses']): RunReport['diagnoses'] =>
-  all.filter(({ node }, at) => all.findIndex(other => other.node === node) === at);
+const mostLikelyCauses = (diagnoses: RunReport['diagnoses']): RunReport['diagnoses'] =>
+  diagnoses.filter(({ node }, index) => diagnoses.findIndex(diagnosis => diagnosis.node === node) === index);
 
 /**
  * Turns a diagnosis into a short note without a code. If the diagnosis is about the whole machine, the message says what
@@ -163,12 +169,14 @@ function withNodesNamed(note: Note): Note {
   const nodes = note.places.map(splitNodeKey);
   if (nodes.some(({ service }) => service === null))
     return avoidRepeatingHostInNote({ ...note, places: nodes.map(({ host }) => host) });
-  const kinds = [...groupBy(nodes, ({ service }) => service ?? '')].map(([service, alike]) => ({
+
+  const kinds = [...groupBy(nodes, ({ service }) => service ?? '')].map(([service, group]) => ({
     name: /^starrocks-(fe|be|cn)$/.exec(service)?.[1]?.toUpperCase() ?? service,
-    hosts: addressRangeText(alike.map(({ host }) => host)),
+    hosts: addressRangeText(group.map(({ host }) => host)),
   }));
+
   const named = [...groupBy(kinds, ({ hosts }) => hosts)].map(
-    ([hosts, alike]) => `${joinWithAnd(alike.map(({ name }) => name))} on ${hosts}`,
+    ([hosts, group]) => `${joinWithAnd(group.map(({ name }) => name))} on ${hosts}`,
   );
   return { ...note, places: [], message: `${named.join('; ')}: ${note.message}` };
 }
@@ -189,37 +197,52 @@ const isUndeployedChange = ({ machines, waves }: RunReport, finding: Deviation):
     .flatMap(({ steps }) => steps)
     .some(step => ACTIONS_BY_DIFFERENCE[finding.kind]?.includes(step.action) && isAboutHostOf(finding)(step));
 
-function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
-  const { diagnoses, headline, waiting = [], machines } = report;
-  // Merge the diagnoses of several nodes only if their evidence (`detail`) is the same, apart from numbers.
-  const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
-  const diagnosed = new Set(diagnoses.map(({ node }) => splitNodeKey(node).host));
-  const isDiagnosed = (host: string | null): boolean => host !== null && diagnosed.has(host);
+/** Whether a diagnosis is about the machine or about one of its nodes. */
+const isDiagnosedHost = ({ diagnoses }: RunReport, host: string | null): boolean =>
+  diagnoses.some(({ node }) => splitNodeKey(node).host === host);
+
+/** Returns the notes of the findings that neither a diagnosis nor the plan explains. */
+function unexplainedFindingNotes(report: RunReport): Note[] {
+  const { diagnoses, machines } = report;
+
   // If the FEs lost their quorum or were all stopped, that diagnosis explains the missing leader, so it needs no note.
-  const isStopped =
+  const areFrontendsStopped =
     diagnoses.some(({ code }) => code === 'D_STOPPED') &&
     machines?.every(({ fe }) => fe === null || fe === 'down') === true;
-  const isLeaderExplained = isStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
-  const deviations = mergedFindingNotes(
-    ownFindings(report)
-      .filter(({ node }) => node === null || !isDiagnosed(splitNodeKey(node).host))
-      .filter(finding => !(isLeaderExplained && finding.kind === 'unknown') && !isUndeployedChange(report, finding)),
-    'The cluster',
-  );
+  const isLeaderExplained = areFrontendsStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
+
+  const findings = ownFindings(report)
+    .filter(({ node }) => node === null || !isDiagnosedHost(report, splitNodeKey(node).host))
+    .filter(finding => !(isLeaderExplained && finding.kind === 'unknown') && !isUndeployedChange(report, finding));
+  return mergedFindingNotes(findings, 'The cluster');
+}
+
+/** Returns the notes of a run's screen, the most important first. */
+function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
+  const { diagnoses, headline, waiting = [], machines, steps } = report;
+  const isDiagnosed = (host: string | null): boolean => isDiagnosedHost(report, host);
+
+  // Merge the diagnoses of several nodes only if their evidence (`detail`) is the same, apart from numbers.
+  const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
+  const deviations = unexplainedFindingNotes(report);
   const deviationsOf = (level: Note['severity']): Note[] => deviations.filter(({ severity }) => severity === level);
+
   // Skip problems of diagnosed machines, except those with detail lines, which have the log of a node.
   const problems = report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0);
   // A diagnosis sees only what a failed step has left behind, so the step's own error comes before it.
-  const failed = new Set(report.steps.flatMap(({ title, outcome }) => (outcome === 'failed' ? title : [])));
-  const ofFailedSteps = report.problems.filter(one => failed.has(one.step ?? '') && !problems.includes(one));
+  const failedTitles = new Set(steps.flatMap(({ title, outcome }) => (outcome === 'failed' ? title : [])));
+  const problemsOfFailedSteps = report.problems.filter(
+    problem => failedTitles.has(problem.step ?? '') && !problems.includes(problem),
+  );
+
+  // The person has just watched the run that has stopped here.
+  const hasRun = steps.some(({ started }) => started !== null);
+  const unfinished = hasRun ? [] : unfinishedRunNotes(report);
+
   return [
     ...uncommittedNotes(report),
-    ...mergedProblemNotes(ofFailedSteps),
-    // The person has just watched the run that has stopped here.
-    ...(report.steps.some(({ started }) => started !== null) ? [] : unfinishedRunNotes(report)).map(note => ({
-      ...note,
-      detail: [],
-    })),
+    ...mergedProblemNotes(problemsOfFailedSteps),
+    ...unfinished.map(note => ({ ...note, detail: [] })),
     ...causes.map(withNodesNamed),
     ...mergedProblemNotes(problems),
     ...deviationsOf('error'),
@@ -240,42 +263,45 @@ function renderScreen(
   style: TextStyle,
   colour: ColourMode,
 ): string {
-  const paint = (one: TextStyle, text: string) => styledText(colour, one, text);
+  const paint = (textStyle: TextStyle, text: string) => styledText(colour, textStyle, text);
   const paragraphs = headlines.with(-1, `${headlines.at(-1)}${durationSentence(waves)}`);
+
   // Limit the lines of the result, the plan and the machine table, so that none pushes the rest off the screen.
   const fixed = [
     paragraphs.flatMap(text => firstLines(MAX_HEADLINE_LINES, wrapText(text, 0))).map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
     firstLines(12, table),
   ].filter(lines => lines.length > 0);
+
   const room = isPlan ? Number.POSITIVE_INFINITY : SCREEN_LINES - fixed.flat().length - fixed.length - 2;
   const rendered = notes.map(note => renderNoteForTerminal(note, colour));
   const shown = fitNotesToScreen(rendered, room);
   const footer =
     rendered.flat().length <= room ? whereToFindMore : `${shown.omissionNotice}--details shows everything.`;
-  return `${[...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]]
-    .filter(lines => lines.length > 0)
-    .map(lines => lines.join('\n'))
-    .join('\n\n')}\n`;
+
+  const blocks = [...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]].filter(lines => lines.length > 0);
+  return `${blocks.map(lines => lines.join('\n')).join('\n\n')}\n`;
 }
 
 function phaseLines(waves: readonly WaveReport[]): string[] {
-  const all = groupWavesIntoPhases(waves);
-  const lines = all.slice(0, MAX_PHASES).flatMap(({ title: what, hosts }, at) => {
+  const phases = groupWavesIntoPhases(waves);
+  const lines = phases.slice(0, MAX_PHASES).flatMap(({ title, hosts }, index) => {
     const where = hosts.length < 2 ? '' : `: ${addressRangeText(hosts)}`;
-    return wrapWithHangingIndent(`  ${at + 1}. `, `${what}${where}`);
+    return wrapWithHangingIndent(`  ${index + 1}. `, `${title}${where}`);
   });
-  return all.length > MAX_PHASES ? [...lines, `  … and ${all.length - MAX_PHASES} more`] : lines;
+  return phases.length > MAX_PHASES ? [...lines, `  … and ${phases.length - MAX_PHASES} more`] : lines;
 }
 
 /** Returns a sentence with the expected duration. It excludes uploads and image pulls, whose time is unpredictable. */
 function durationSentence(waves: readonly WaveReport[]): string {
-  const all = groupWavesIntoPhases(waves);
-  if (all.length === 0) return '';
-  const seconds = all.map(phase => phase.expectedSeconds);
+  const phases = groupWavesIntoPhases(waves);
+  if (phases.length === 0) return '';
+
+  const seconds = phases.map(phase => phase.expectedSeconds);
   // A step without an estimate makes the sum unknown.
   if (seconds.includes(null)) return '';
-  const sum = seconds.reduce<number>((all, one) => all + (one ?? 0), 0);
+
+  const sum = seconds.reduce<number>((total, estimate) => total + (estimate ?? 0), 0);
   return ` Takes about ${roughDuration(Math.ceil(sum / 10) * 10)}.`;
 }
 
@@ -288,13 +314,15 @@ export function confirmationQuestion(report: RunReport): string {
   const question = report.question ?? VERB_DESCRIPTIONS[mode].confirmationQuestion ?? 'Go on?';
   if (stopsWholeCluster(report))
     return `This switches the WHOLE cluster ${cluster} off: no query and no load until ${quoteCommand('start')}. Go on?`;
+
   const rollbackObstacle = from === undefined ? null : metadataObstacle(version, from);
   if (rollbackObstacle !== null) {
     const isAssumed = rollbackObstacle.consent !== undefined;
     return `${from} ${isAssumed ? 'may be unable to' : 'cannot'} read the metadata afterwards. Upgrade without a rollback?`;
   }
-  const isOut = report.waves.some(({ impact }) => impact !== null && isOutage(impact));
-  return isOut ? `Clients cannot use the cluster meanwhile. ${question}` : question;
+
+  const hasOutage = report.waves.some(({ impact }) => impact !== null && isOutage(impact));
+  return hasOutage ? `Clients cannot use the cluster meanwhile. ${question}` : question;
 }
 
 /** Whether a `stop` leaves no node running. */

@@ -9,7 +9,7 @@ export interface SelfUpdateDetails {
   readonly changelog: string;
   readonly releaseSource: string;
   readonly checksumSentence: string;
-  /** One patch for each workflow that a person has to change. */
+  /** A patch for each workflow that a person has to change. */
   readonly workflowPatches: readonly string[];
   /** For each cluster of the repository, what a deploy with the new release would do. */
   readonly reviews: readonly Review[];
@@ -31,7 +31,7 @@ export function selfUpdatePullRequestBody({
   reviews,
   baseCommit,
 }: SelfUpdateDetails): string {
-  const byHand =
+  const workflowSection =
     workflowPatches.length === 0
       ? []
       : [
@@ -41,6 +41,7 @@ export function selfUpdatePullRequestBody({
           '',
           ...workflowPatches.flatMap(patch => [...codeFence(patch.split('\n'), 'diff'), '']),
         ];
+
   const head = [
     `This updates the program that deploys this repository from ${fromVersion} to ${toVersion}. What a deploy of it does:`,
     '',
@@ -51,9 +52,10 @@ export function selfUpdatePullRequestBody({
     `<sub>From ${escapeMarkdown(releaseSource)}: ${escapeMarkdown(checksumSentence)}.</sub>`,
     '',
     ...(changelog === '' ? [] : [changelog.replace(/^## /gm, '### '), '']),
-    ...byHand,
+    ...workflowSection,
     '',
   ].join('\n');
+
   const room = Math.floor((GITHUB_TEXT_LIMIT - Buffer.byteLength(head)) / reviews.length);
   return [head, ...reviews.map(review => planComment(review, { commit: '', baseCommit }, room))].join('');
 }

@@ -22,8 +22,8 @@ const cellText = (value: string | null): string => escapeControlCharacters(value
 /**
  * Chooses the layout of a result: a table, one line for each column, or plain text.
  * @param first the first rows, which decide how wide the columns are
- * @param isAll whether these are all rows
- * @param room width of the terminal in characters
+ * @param hasAllRows whether these are all rows
+ * @param terminalWidth in characters
  */
 export function resultTable(
   names: readonly string[],
@@ -31,51 +31,58 @@ export function resultTable(
   { hasAllRows, terminalWidth }: { readonly hasAllRows: boolean; readonly terminalWidth: number },
 ): ResultTable {
   const natural = widthsOf(names, first);
-  const isNarrow = totalWidth(natural) <= terminalWidth && !first.some(row => row.some(value => value?.includes('\n')));
+  const hasLineBreak = (row: Row): boolean => row.some(value => value?.includes('\n'));
+  const isNarrow = totalWidth(natural) <= terminalWidth && !first.some(hasLineBreak);
+
   if (!isNarrow && hasAllRows && first.length === 1) return verticalTable(names);
   if (!isNarrow && names.length === 1) return plainTable(names);
-  return (hasAllRows ? nodesTable(names, first, terminalWidth) : null) ?? framedTable(names, natural, terminalWidth);
+
+  const tableOfNodes = hasAllRows ? nodesTable(names, first, terminalWidth) : null;
+  return tableOfNodes ?? framedTable(names, natural, terminalWidth);
 }
 
 function framedTable(names: readonly string[], natural: readonly number[], room: number): ResultTable {
   const widths = fitWidths(natural, room);
+  const line = (row: Row): string => {
+    const cells = widths.map((width, index) => truncateToWidth(cellText(row[index] ?? null), width));
+    return `${tableLine(cells, widths)}\n`;
+  };
+
   const hidden = names.length - widths.length;
-  const isCut = widths.some((columns, at) => columns < (natural[at] ?? 0));
-  const line = (cells: Row) =>
-    `${tableLine(
-      widths.map((columns, at) => truncateToWidth(cellText(cells[at] ?? null), columns)),
-      widths,
-    )}\n`;
-  const more = [
+  const isCut = widths.some((width, index) => width < (natural[index] ?? 0));
+  const omissions = [
     ...(hidden > 0 ? [`${hidden} more column${hidden === 1 ? '' : 's'}`] : []),
     ...(isCut ? ['texts that end with …'] : []),
   ];
+
   const rule = `${tableBorder(widths)}\n`;
   return {
     headerText: `${rule}${line(names)}${rule}`,
     formatRows: rows => rows.map(line).join(''),
-    footerText: `${rule}${more.length === 0 ? '' : `\\G instead of ; shows ${more.join(' and ')}.\n`}`,
+    footerText: `${rule}${omissions.length === 0 ? '' : `\\G instead of ; shows ${omissions.join(' and ')}.\n`}`,
   };
 }
 
 /** Returns the layout of the mysql client's \G: one line per column. Values keep their own line breaks. */
 export function verticalTable(names: readonly string[]): ResultTable {
   const labels = names.map(escapeControlCharacters);
-  const columns = Math.max(...labels.map(textWidth));
-  let number = 0;
-  const text = (value: string | null) =>
+  const labelWidth = Math.max(...labels.map(textWidth));
+  const valueText = (value: string | null) =>
     (value ?? 'NULL')
       .split('\n')
       .map(escapeOutputLine)
-      .join(`\n${' '.repeat(columns + 2)}`);
-  const one = (row: Row): string => {
-    number += 1;
+      .join(`\n${' '.repeat(labelWidth + 2)}`);
+
+  let rowNumber = 0;
+  const formatRow = (row: Row): string => {
+    rowNumber += 1;
     const lines = labels.map(
-      (name, at) => `${' '.repeat(columns - textWidth(name))}${name}: ${text(row[at] ?? null)}\n`,
+      (label, index) => `${' '.repeat(labelWidth - textWidth(label))}${label}: ${valueText(row[index] ?? null)}\n`,
     );
-    return `*** row ${number} ***\n${lines.join('')}`;
+    return `*** row ${rowNumber} ***\n${lines.join('')}`;
   };
-  return { headerText: '', formatRows: rows => rows.map(one).join(''), footerText: '' };
+
+  return { headerText: '', formatRows: rows => rows.map(formatRow).join(''), footerText: '' };
 }
 
 /** Returns a layout without borders, for a result with a single wide column, such as that of EXPLAIN. */
@@ -89,9 +96,9 @@ const plainTable = (names: readonly string[]): ResultTable => ({
 const totalWidth = (widths: readonly number[]): number => widths.reduce((sum, columns) => sum + columns + 3, 1);
 
 const widthsOf = (names: readonly string[], rows: readonly Row[]): number[] =>
-  names.map((name, at) =>
+  names.map((name, index) =>
     rows.reduce(
-      (most, row) => Math.max(most, textWidth(cellText(row[at] ?? null))),
+      (most, row) => Math.max(most, textWidth(cellText(row[index] ?? null))),
       textWidth(escapeControlCharacters(name)),
     ),
   );
@@ -99,13 +106,16 @@ const widthsOf = (names: readonly string[], rows: readonly Row[]): number[] =>
 /** Narrows the widest columns first, and leaves out the last ones if that is not enough. */
 function fitWidths(natural: readonly number[], room: number): number[] {
   if (totalWidth(natural) <= room) return [...natural];
+
   const within = (limit: number) => natural.map(columns => Math.min(columns, limit));
-  let [low, high] = [MIN_COLUMN_WIDTH, Math.max(MIN_COLUMN_WIDTH, ...natural)];
+  let low = MIN_COLUMN_WIDTH;
+  let high = Math.max(MIN_COLUMN_WIDTH, ...natural);
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
     if (totalWidth(within(middle)) <= room) low = middle;
     else high = middle - 1;
   }
+
   const widths = within(low);
   while (widths.length > 1 && totalWidth(widths) > room) widths.pop();
   return widths;
@@ -124,8 +134,9 @@ const NODE_TABLE_BY_COLUMN = {
 function nodesTable(names: readonly string[], rows: readonly Row[], room: number): ResultTable | null {
   const [, kind] =
     Object.entries(NODE_TABLE_BY_COLUMN).find(([name]) => names.includes(name) && names.includes('Alive')) ?? [];
-  const records = rows.map(row => Object.fromEntries(names.map((name, at) => [name, row[at] ?? 'NULL'])));
+  const records = rows.map(row => Object.fromEntries(names.map((name, index) => [name, row[index] ?? 'NULL'])));
   if (kind === undefined || tableWidth(records) <= room) return null;
+
   const table = nodeTable(kind, records, { terminalWidth: room, showsAllColumns: false });
   return {
     headerText: '',
@@ -162,6 +173,7 @@ function uniqueNames(names: readonly string[]): string[] {
     for (let number = 2; unique.has(free); number += 1) free = `${name}_${number}`;
     unique.add(free);
   }
+
   return [...unique];
 }
 
@@ -169,5 +181,5 @@ function uniqueNames(names: readonly string[]): string[] {
 export function jsonRowFormatter(columns: readonly string[]): (row: Row) => string {
   const names = uniqueNames(columns);
   return row =>
-    escapeControlsInJson(JSON.stringify(Object.fromEntries(names.map((name, at) => [name, row[at] ?? null]))));
+    escapeControlsInJson(JSON.stringify(Object.fromEntries(names.map((name, index) => [name, row[index] ?? null]))));
 }

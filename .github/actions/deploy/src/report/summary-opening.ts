@@ -79,10 +79,9 @@ function openingOfRun(report: RunReport, result: string): string[] {
 
   const heading = sentenceAsMarkdown(first);
   if (!isVerdictTheResult(report)) return [heading, sentenceAsMarkdown(others.join(' ')), withStatus(report, result)];
-  return [
-    heading,
-    `${sentenceAsMarkdown(commandResultSentence(report).slice(first.length).trim())} ${NOTHING_CHANGED}`.trim(),
-  ];
+
+  const restOfResult = sentenceAsMarkdown(commandResultSentence(report).slice(first.length).trim());
+  return [heading, `${restOfResult} ${NOTHING_CHANGED}`.trim()];
 }
 
 /** Adds the state of the work to a result that does not name it. */

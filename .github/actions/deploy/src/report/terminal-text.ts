@@ -27,8 +27,13 @@ const COMBINING_MARK = /\p{Mn}|\p{Me}/u;
 /** Returns the number of terminal columns that the text takes. */
 export function textWidth(text: string): number {
   let columns = 0;
-  for (const character of text) columns += COMBINING_MARK.test(character) ? 0 : WIDE_CHARACTER.test(character) ? 2 : 1;
+  for (const character of text) columns += characterWidth(character);
   return columns;
+}
+
+function characterWidth(character: string): number {
+  if (COMBINING_MARK.test(character)) return 0;
+  return WIDE_CHARACTER.test(character) ? 2 : 1;
 }
 
 export const padToWidth = (text: string, columns: number): string =>
@@ -37,11 +42,13 @@ export const padToWidth = (text: string, columns: number): string =>
 /** Cuts the text to that many terminal columns, with an ellipsis. */
 export function truncateToWidth(text: string, columns: number): string {
   if (textWidth(text) <= columns) return text;
+
   let kept = '';
   for (const character of text) {
     if (textWidth(kept + character) > columns - 1) break;
     kept += character;
   }
+
   return `${kept}…`;
 }
 
@@ -52,11 +59,13 @@ export const tableWidth = (rows: readonly Readonly<Record<string, string>>[]): n
 /** Draws rows like the mysql client, with columns in the order of the first row that has them; '' for no rows. */
 export function mysqlTable(rows: readonly Readonly<Record<string, string>>[]): string {
   if (rows.length === 0) return '';
+
   const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
   const lines = [names, ...rows.map(row => names.map(name => row[name] ?? ''))].map(line =>
     line.map(escapeControlCharacters),
   );
-  const widths = names.map((_, at) => Math.max(...lines.map(line => textWidth(line[at] ?? ''))));
+
+  const widths = names.map((_, index) => Math.max(...lines.map(line => textWidth(line[index] ?? ''))));
   const rule = tableBorder(widths);
   const [head = '', ...body] = lines.map(line => tableLine(line, widths));
   return [rule, head, rule, ...body, rule].join('\n');
@@ -68,7 +77,7 @@ export const tableBorder = (widths: readonly number[]): string =>
 
 /** Returns one row of a table whose columns have these widths. */
 export const tableLine = (cells: readonly string[], widths: readonly number[]): string =>
-  `|${widths.map((columns, at) => ` ${padToWidth(cells[at] ?? '', columns)} `).join('|')}|`;
+  `|${widths.map((columns, index) => ` ${padToWidth(cells[index] ?? '', columns)} `).join('|')}|`;
 
 /**
  * The column at which text is wrapped. It is fixed, so that output looks the same in every terminal, email and chat.
@@ -96,26 +105,30 @@ export function firstLines(count: number, lines: readonly string[]): string[] {
  */
 export function wrapText(text: string, indent: number): string[] {
   const room = PAGE_WIDTH - indent;
-  const lines = [''];
   const escaped = escapeControlCharacters(text);
   const commandWords = new Set(
     escaped.match(/(?<![^ ])[^ `]*`[^` ]+ [^`]*`[^ ]*/g)?.flatMap(command => command.split(' ')),
   );
   const split = (word: string): string[] => (commandWords.has(word) ? [word] : splitLongWord(word, room));
+
+  const lines = [''];
   for (const word of escaped.split(' ')) {
     const line = lines.at(-1) ?? '';
-    if (textWidth(line) + 1 + textWidth(word) <= room && line !== '') lines.splice(-1, 1, `${line} ${word}`);
-    else if (line === '') lines.splice(-1, 1, ...split(word));
+    const fitsOnLine = textWidth(line) + 1 + textWidth(word) <= room;
+    if (line === '') lines.splice(-1, 1, ...split(word));
+    else if (fitsOnLine) lines.splice(-1, 1, `${line} ${word}`);
     else lines.push(...split(word));
   }
+
   return lines.map(line => ' '.repeat(indent) + line);
 }
 
 function splitLongWord(word: string, room: number): string[] {
-  const found = [''];
+  const pieces = [''];
   for (const character of word) {
-    if (textWidth((found.at(-1) ?? '') + character) > room) found.push('');
-    found.push((found.pop() ?? '') + character);
+    if (textWidth((pieces.at(-1) ?? '') + character) > room) pieces.push('');
+    pieces.push((pieces.pop() ?? '') + character);
   }
-  return found;
+
+  return pieces;
 }

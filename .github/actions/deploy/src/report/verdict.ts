@@ -30,8 +30,8 @@ export const wouldDeploySomeHostsOnly = ({ outcome, partial }: Pick<RunReport, '
 export const isUnreachedHostProblem = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
 
 /** Whether a dry run leaves nothing to confirm or approve, because the run would be refused as a whole. */
-export const isPlanRefused = (shown: RunReport): boolean =>
-  !wouldDeploySomeHostsOnly(shown) && !shown.problems.every(isUnreachedHostProblem);
+export const isPlanRefused = (report: RunReport): boolean =>
+  !wouldDeploySomeHostsOnly(report) && !report.problems.every(isUnreachedHostProblem);
 
 /** Whether the only problems of a plan are unreachable machines, so that a deploy would still change all the others. */
 const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
@@ -44,20 +44,22 @@ const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
  * Whether the workflow job should fail. A plan that can be deployed in part passes, because a failed plan job would
  * block the deploy altogether.
  */
-export const failsWorkflowJob = (report: RunReport): boolean =>
-  report.undone === true ||
-  (isFailedOutcome(report.outcome) && !(VERB_DESCRIPTIONS[report.mode].isPreview && wouldDeploySomeHostsOnly(report)));
+export function failsWorkflowJob(report: RunReport): boolean {
+  if (report.undone === true) return true;
+
+  const isPartlyDeployablePlan = VERB_DESCRIPTIONS[report.mode].isPreview && wouldDeploySomeHostsOnly(report);
+  return isFailedOutcome(report.outcome) && !isPartlyDeployablePlan;
+}
 
 /** Whether the run changed something, or found something that a deploy would do now. */
-export const hasChanges = (report: RunReport): boolean => {
+export function hasChanges(report: RunReport): boolean {
   const { outcome, steps, findings, waiting = [] } = report;
-  return (
-    outcome === 'changed' ||
-    wouldDeploySomeHostsOnly(report) ||
-    (outcome === 'differs' &&
-      (waiting.length === 0 || steps.length > 0 || findings.some(({ severity }) => severity === 'error')))
-  );
-};
+  if (outcome === 'changed' || wouldDeploySomeHostsOnly(report)) return true;
+
+  const hasError = findings.some(({ severity }) => severity === 'error');
+  const hasOnlyPostponedChanges = waiting.length > 0 && steps.length === 0 && !hasError;
+  return outcome === 'differs' && !hasOnlyPostponedChanges;
+}
 
 export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
 
@@ -68,7 +70,8 @@ export const verdictText = ({ assessment }: RunReport): string => assessment?.ve
 export const reportsOnCluster = (mode: Verb): boolean =>
   VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
 
-const joinSentences = (...sentences: readonly string[]): string => sentences.filter(one => one !== '').join(' ');
+const joinSentences = (...sentences: readonly string[]): string =>
+  sentences.filter(sentence => sentence !== '').join(' ');
 
 /** Adds the assessment's caveat to a result that has no verdict beside it. */
 export function withCaveat({ assessment }: RunReport, result: string): string {
@@ -85,10 +88,9 @@ export function runHeadlines(report: RunReport): string[] {
   const verdict = verdictText(report);
   if (isVerdictTheResult(report)) {
     // Beside a failure, the steps of a deploy are its repair and no changes that wait.
-    const waiting =
-      report.outcome === 'differs' && report.unhealthy_nodes === undefined && report.assessment?.state !== 'unfinished'
-        ? notDeployed(report)
-        : '';
+    const hasWaitingChanges =
+      report.outcome === 'differs' && report.unhealthy_nodes === undefined && report.assessment?.state !== 'unfinished';
+    const waiting = hasWaitingChanges ? undeployedChangesSentence(report) : '';
     return [joinSentences(verdict, capitalize(nodeCountText(report)), waiting)];
   }
 
@@ -114,6 +116,7 @@ export const runResultSentence = (report: RunReport): string =>
 export function driftResultSentence(report: RunReport): string {
   const { cluster, outcome, headline } = report;
   if (outcome !== 'differs' || headline === undefined || isVerdictTheResult(report)) return runResultSentence(report);
+
   return `${cluster} differs from cluster.yaml. The next deploy ${headline}.${postponedText(report)}`;
 }
 
@@ -121,7 +124,7 @@ export function driftResultSentence(report: RunReport): string {
 export const warningsBesideHeadline = ({ mode, outcome, dangers }: RunReport): readonly string[] =>
   mode === 'unlock' && !isFailedOutcome(outcome) ? [] : dangers;
 
-/** Names the health checks that have found something, each sentence with a blank before it; '' if there are none. */
+/** Names the health checks that have found something, each sentence with a space before it; '' if there are none. */
 function healthSentences({ findings }: RunReport): string {
   const troubles = findings.filter(isHealthTrouble);
   const sentence = (level: HealthLevel, verb: string): string => {
@@ -130,17 +133,20 @@ function healthSentences({ findings }: RunReport): string {
       ? ''
       : ` ${plural(names.length, `health check ${verb}s`, `health checks ${verb}`)}: ${names.join(', ')}.`;
   };
+
   const unread = findings.some(({ health }) => health === 'unknown') ? ' Some health checks had no data.' : '';
   return `${sentence('fail', 'fail')}${sentence('warn', 'warn')}${unread}`;
 }
 
 function outcomeSentence(report: RunReport): string {
-  const { cluster, outcome, mode, headline } = report;
-  const others = othersDiffer(report);
+  const taskResult = singleTaskResult(report);
+  if (taskResult !== null) return taskResult;
+
+  const { cluster, outcome } = report;
+  const others = otherHostsSentence(report);
   const nodes = nodeCountText(report);
-  const byHand = handVerdict(report);
-  if (byHand !== null) return byHand;
   const changed = changedText(report);
+
   switch (outcome) {
     case 'converged':
     case 'unchanged':
@@ -151,14 +157,8 @@ function outcomeSentence(report: RunReport): string {
       return others === ''
         ? joinSentences(`${cluster} ${changed} and is as declared.`, capitalize(nodes))
         : `${cluster} ${changed}${areChangedHostsDone(report) ? ', which are now as declared' : ''}. ${others}`;
-    case 'differs': {
-      if (VERB_DESCRIPTIONS[mode].kind === 'observe') return `${cluster}: ${joinSentences(nodes, notDeployed(report))}`;
-      if (report.steps.some(step => step.outcome === 'done')) return `${cluster} ${changed}.${postponedText(report)}`;
-      if (headline === undefined && report.waiting === undefined && report.assessment?.unfinished[0] !== undefined)
-        return `${cluster}: a deploy has no step left, and only ends that run.`;
-      const does = headline ?? (postponedText(report) === '' ? firstReason(report) : 'nothing can be done now');
-      return `${cluster}: ${does.replace(/\.$/, '')}.${postponedText(report)}`;
-    }
+    case 'differs':
+      return differsSentence(report);
     case 'draining':
       return `${cluster} is as declared except for ${drainingText(report)}; a later run finishes that.`;
     case 'superseded':
@@ -171,10 +171,27 @@ function outcomeSentence(report: RunReport): string {
   }
 }
 
+function differsSentence(report: RunReport): string {
+  const { cluster, mode, headline, steps, waiting, assessment } = report;
+  if (VERB_DESCRIPTIONS[mode].kind === 'observe')
+    return `${cluster}: ${joinSentences(nodeCountText(report), undeployedChangesSentence(report))}`;
+
+  const postponed = postponedText(report);
+  if (steps.some(step => step.outcome === 'done')) return `${cluster} ${changedText(report)}.${postponed}`;
+
+  const onlyEndsUnfinishedRun =
+    headline === undefined && waiting === undefined && assessment?.unfinished[0] !== undefined;
+  if (onlyEndsUnfinishedRun) return `${cluster}: a deploy has no step left, and only ends that run.`;
+
+  const clause = headline ?? (postponed === '' ? firstReason(report) : 'nothing can be done now');
+  return `${cluster}: ${clause.replace(/\.$/, '')}.${postponed}`;
+}
+
 /** Returns `changed on 2 of 3 hosts`, or what a run has changed that touched no host, such as a global variable. */
 function changedText({ hosts, steps }: RunReport): string {
   const applied = hosts.filter(host => host.outcome === 'applied').length;
   if (applied > 0) return `changed on ${applied} of ${plural(hosts.length, 'host')}`;
+
   const done = steps
     .filter(({ outcome }) => outcome === 'done')
     .map(({ title, reason }) => (reason === '' ? title : `${title}: ${reason}`));
@@ -185,10 +202,12 @@ function changedText({ hosts, steps }: RunReport): string {
 export function failureTitle(report: RunReport): string {
   const { cluster, mode, outcome, problems, findings, headline } = report;
   const host = problems[0]?.host ?? findings.find(({ severity }) => severity === 'error')?.node ?? null;
+
   if (wouldDeploySomeHostsOnly(report) || lacksOnlyUnreachedHosts(report))
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
   if (outcome === 'refused')
     return `${cluster}: ${VERB_DESCRIPTIONS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
+
   const where = host === null ? '' : ` on ${host}`;
   // A command that has seen the cluster has not failed by finding a fault there.
   if (reportsOnCluster(mode) && report.assessment !== undefined) return `${cluster} needs attention${where}`;
@@ -204,10 +223,10 @@ function nodeCountText({ assessment, machines_after, machines = machines_after ?
   const isWhole = tallies.every(({ count, running }) => running === count);
   // "All 1 FE" is no English.
   const beginsWithSingle = tallies[0]?.count === 1;
-  const texts = tallies.map(({ kind, count, running }, at) => {
+  const texts = tallies.map(({ kind, count, running }, index) => {
     if (!isWhole) return `${running} of ${plural(count, kind)}`;
     if (beginsWithSingle && count === 1) return `the ${kind}`;
-    return `${at === 0 || beginsWithSingle ? 'all ' : ''}${plural(count, kind)}`;
+    return `${index === 0 || beginsWithSingle ? 'all ' : ''}${plural(count, kind)}`;
   });
 
   // Nodes in an unknown state may be running too.
@@ -220,9 +239,10 @@ function nodeCountText({ assessment, machines_after, machines = machines_after ?
 }
 
 /** Returns the sentence in which a read-only command, such as `status`, says how many changes are not deployed yet. */
-function notDeployed(report: RunReport): string {
+function undeployedChangesSentence(report: RunReport): string {
   // Count the steps that need approval, which excludes supporting steps. If only supporting steps remain, count those.
   const count = report.approval?.steps.length || report.steps.length;
+
   if (count === 0) return postponedText(report).trimStart();
   return `${plural(count, 'change is', 'changes are')} not deployed: ${quoteCommand('plan')}.`;
 }
@@ -235,10 +255,11 @@ const postponedText = ({ waiting = [] }: RunReport): string =>
  * For a run that was limited to some hosts, returns a sentence that names the other hosts that still differ from
  * cluster.yaml; '' if there are none.
  */
-function othersDiffer(report: RunReport): string {
+function otherHostsSentence(report: RunReport): string {
   const { elsewhere = [] } = report;
   if (elsewhere.length > 0)
     return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}. A deploy without --hosts and --service changes them.`;
+
   const nodes = nodesLeftOut(report);
   return nodes.length === 0 ? '' : `Left out, and not as declared: ${abbreviateList(nodes, MAX_NAMED_HOSTS)}.`;
 }
@@ -249,20 +270,22 @@ const nodesLeftOut = ({ findings }: RunReport): string[] => [
 
 /** Whether nothing is left on the hosts that the run changed. A run for one service may leave their other services. */
 function areChangedHostsDone(report: RunReport): boolean {
-  const left = [...(report.elsewhere ?? []), ...nodesLeftOut(report)].join(' ');
+  const remainingPlaces = [...(report.elsewhere ?? []), ...nodesLeftOut(report)].join(' ');
   const changed = report.hosts.filter(({ outcome }) => outcome === 'applied');
-  return changed.length > 0 && changed.every(({ address }) => indexOfAddress(left, address) < 0);
+  return changed.length > 0 && changed.every(({ address }) => indexOfAddress(remainingPlaces, address) < 0);
 }
 
 const MAX_NAMED_HOSTS = 5;
 
 /** Counts the nodes and machines with a diagnosis. A diagnosis of the whole cluster is neither. */
 function unhealthyVerdict({ cluster, diagnoses }: RunReport): string {
-  const places = [...new Set(diagnoses.map(one => one.node))].filter(place => place !== 'cluster');
+  const places = [...new Set(diagnoses.map(diagnosis => diagnosis.node))].filter(place => place !== 'cluster');
   const nodes = places.filter(place => splitNodeKey(place).service !== null).length;
+
   const counts = Object.entries({ node: nodes, machine: places.length - nodes })
     .filter(([, count]) => count > 0)
     .map(([noun, count]) => plural(count, `unhealthy ${noun}`));
+
   return counts.length === 0 ? `${cluster} is unhealthy.` : `${cluster} has ${counts.join(' and ')}.`;
 }
 
@@ -270,36 +293,49 @@ function unhealthyVerdict({ cluster, diagnoses }: RunReport): string {
  * Returns the one-sentence result of a single-task command, such as `logs` or `unlock`, which does not check the rest
  * of the cluster. Returns null for other commands, and for a failed run.
  */
-function handVerdict(report: RunReport): string | null {
-  const { cluster, mode, outcome, hosts, diagnoses, findings, logs, dangers, steps, todo, headline } = report;
+function singleTaskResult(report: RunReport): string | null {
+  const { cluster, mode, outcome, logs, dangers, headline } = report;
   if (isFailedOutcome(outcome)) return null;
-  if (mode === 'diagnose') {
-    return diagnoses.length === 0
-      ? `${cluster} ${report.assessment?.state === 'healthy' && findings.length === 0 && report.assessment?.caveat === undefined ? 'is healthy' : 'has no unhealthy node'}.`
-      : unhealthyVerdict(report);
-  }
+
+  if (mode === 'diagnose') return diagnoseResult(report);
   if (mode === 'logs') return `${plural(logs.length, 'log')} of ${cluster} read.`;
   if (mode === 'unlock') return dangers.join(' ');
   if (VERB_DESCRIPTIONS[mode].usesBucket) return `${cluster}: ${headline}.`;
-  if (mode === 'password') {
-    if (outcome === 'differs') return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
-    return `${cluster}: the new password is in effect${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
-  }
-  if (!VERB_DESCRIPTIONS[mode].skipsClusterVerification) return null;
-  if (outcome === 'converged')
-    return `${cluster}: nothing to ${mode}. ${VERB_DESCRIPTIONS[mode].sentenceIfIdle ?? ''}`.trimEnd();
+  if (mode === 'password') return passwordResult(report);
+  return VERB_DESCRIPTIONS[mode].skipsClusterVerification ? repairResult(report) : null;
+}
+
+function diagnoseResult(report: RunReport): string {
+  const { cluster, diagnoses, findings, assessment } = report;
+  if (diagnoses.length > 0) return unhealthyVerdict(report);
+
+  const isHealthy = assessment?.state === 'healthy' && findings.length === 0 && assessment.caveat === undefined;
+  return `${cluster} ${isHealthy ? 'is healthy' : 'has no unhealthy node'}.`;
+}
+
+function passwordResult({ cluster, outcome, steps, todo }: RunReport): string {
+  if (outcome === 'differs') return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
+  return `${cluster}: the new password is in effect${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
+}
+
+/** Returns the result of a repair after which no verification follows, such as `start` or `stop`. */
+function repairResult(report: RunReport): string {
+  const { cluster, mode, outcome, hosts, steps, headline } = report;
+  const { sentenceIfIdle = '', sentenceAfterChange } = VERB_DESCRIPTIONS[mode];
+  if (outcome === 'converged') return `${cluster}: nothing to ${mode}. ${sentenceIfIdle}`.trimEnd();
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
-  const where = hosts.filter(host => host.outcome === 'applied').length;
-  const { sentenceAfterChange = nodesAfterStart(report) } = VERB_DESCRIPTIONS[mode];
-  return `${cluster}: ${mode} finished on ${plural(where, 'host')}. ${sentenceAfterChange}`.trimEnd();
+
+  const appliedCount = hosts.filter(host => host.outcome === 'applied').length;
+  const ending = sentenceAfterChange ?? nodesAfterStart(report);
+  return `${cluster}: ${mode} finished on ${plural(appliedCount, 'host')}. ${ending}`.trimEnd();
 }
 
 /** Says which nodes run after a repair that has started some; '' after any other. */
 const nodesAfterStart = (report: RunReport): string =>
   report.machines_after === undefined ? '' : capitalize(nodeCountText(report));
 
-const drainingText = ({ findings: found }: RunReport): string =>
-  found.flatMap(one => (one.kind === 'draining' ? [`${one.node}, ${one.found}`] : [])).join('; ');
+const drainingText = ({ findings }: RunReport): string =>
+  findings.flatMap(({ kind, node, found }) => (kind === 'draining' ? [`${node}, ${found}`] : [])).join('; ');
 
 /** Returns why a host has its outcome; '' if the steps, the problems or the outcome itself say that. */
 export function hostRemark({ problems, waiting = [] }: RunReport, { address, outcome, why }: HostReport): string {
@@ -309,7 +345,9 @@ export function hostRemark({ problems, waiting = [] }: RunReport, { address, out
 
 export function hostOutcomeCountsText({ hosts }: Pick<RunReport, 'hosts'>): string {
   const outcomes = [...new Set(hosts.map(host => host.outcome))];
-  return outcomes.map(one => `${hosts.filter(host => host.outcome === one).length} ${hostOutcomeText(one)}`).join(', ');
+  return outcomes
+    .map(outcome => `${hosts.filter(host => host.outcome === outcome).length} ${hostOutcomeText(outcome)}`)
+    .join(', ');
 }
 
 /**
@@ -317,24 +355,30 @@ export function hostOutcomeCountsText({ hosts }: Pick<RunReport, 'hosts'>): stri
  * @param title the text that is printed before the sentence; the prefix is left out if either already names the machine
  */
 function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): string {
-  const at = (where: string | null, text: string): string =>
-    where === null || indexOfAddress(`${title} ${text}`, where) >= 0 ? text : `${where}: ${text}`;
+  const withPlace = (place: string | null, text: string): string =>
+    place === null || indexOfAddress(`${title} ${text}`, place) >= 0 ? text : `${place}: ${text}`;
+
   const [problem] = problems;
-  if (problem !== undefined) return at(problem.host, problem.message);
-  const [found] = diagnoses;
-  if (found !== undefined) return at(found.node, causeText(found));
-  const finding = findings.find(one => one.severity === 'error') ?? findings.find(isBackupDeviation);
+  if (problem !== undefined) return withPlace(problem.host, problem.message);
+
+  const [diagnosis] = diagnoses;
+  if (diagnosis !== undefined) return withPlace(diagnosis.node, causeText(diagnosis));
+
+  const finding = findings.find(({ severity }) => severity === 'error') ?? findings.find(isBackupDeviation);
   if (finding === undefined) return 'No reason was reported.';
+
   const note = noteFromDeviation(finding, 'The cluster');
-  return at(affectedHostsText(note), note.message);
+  return withPlace(affectedHostsText(note), note.message);
 }
 
 /** Formats milliseconds: `1m 05s`, `12s`, `0.4s`. */
 export function durationText(ms: number): string {
   if (!Number.isFinite(ms) || ms < 0) return '';
   if (ms < 10_000) return `${(Math.floor(ms / 100) / 10).toFixed(1)}s`;
+
   const seconds = Math.floor(ms / 1000);
   if (seconds < 60) return `${seconds}s`;
+
   const minutes = Math.floor(seconds / 60);
   return `${minutes}m ${String(seconds % 60).padStart(2, '0')}s`;
 }

@@ -1,4 +1,4 @@
-/** What a report says of the changes that wait for the restart window. */
+/** Answers questions about the changes of a report that wait for the restart window. */
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { isWaitForWindow } from '../planner/plan/window-plan.ts';

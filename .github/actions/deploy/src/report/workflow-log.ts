@@ -46,15 +46,19 @@ export function runAnnotations(report: RunReport): Annotation[] {
 }
 
 /** Returns at most ten annotations per level, because GitHub keeps no more. The tenth says how many are missing. */
-export const limitAnnotations = (all: readonly Annotation[]): Annotation[] =>
-  (['error', 'warning', 'notice'] as const).flatMap(level => limitOneLevel(all.filter(one => one.level === level)));
+export const limitAnnotations = (annotations: readonly Annotation[]): Annotation[] =>
+  (['error', 'warning', 'notice'] as const).flatMap(level =>
+    limitOneLevel(annotations.filter(annotation => annotation.level === level)),
+  );
 
 function noteAsAnnotation(note: Note): Annotation {
   const { severity, step, kind, code, message, detail, hint } = note;
   const title = [code, kind, affectedHostsText(note), step].filter(part => part !== null).join(', ');
+
   // The message of a note with a `kind` starts in lower case, because it normally follows that kind. Here the kind is
   // in the title, so capitalize the message.
   const sentence = kind === null ? message : capitalize(message);
+
   return {
     level: severity,
     title: shortenText(escapeControlCharacters(title), 200),
@@ -65,9 +69,10 @@ function noteAsAnnotation(note: Note): Annotation {
   };
 }
 
-function limitOneLevel(all: readonly Annotation[]): readonly Annotation[] {
-  const last = all[MAX_PER_LEVEL - 1];
-  if (last === undefined || all.length <= MAX_PER_LEVEL) return all;
-  const message = `… and ${all.length - MAX_PER_LEVEL + 1} more; the job summary has them all.`;
-  return [...all.slice(0, MAX_PER_LEVEL - 1), { ...last, title: 'More of the same level', message }];
+function limitOneLevel(annotations: readonly Annotation[]): readonly Annotation[] {
+  const last = annotations[MAX_PER_LEVEL - 1];
+  if (last === undefined || annotations.length <= MAX_PER_LEVEL) return annotations;
+
+  const message = `… and ${annotations.length - MAX_PER_LEVEL + 1} more; the job summary has them all.`;
+  return [...annotations.slice(0, MAX_PER_LEVEL - 1), { ...last, title: 'More of the same level', message }];
 }
