@@ -164,40 +164,55 @@ const stoppingRun = ({ view, node }: NodeEvidence): UnfinishedRun | null => runT
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
 
+const missingImage: Symptom = ({ node: { machine, service, container } }) => {
+  const lacksImage = machine?.image_ids_by_reference[service.image] === null;
+  return lacksImage && container === null ? `${service.image} is not on the machine, and there is no container` : null;
+};
+
+const missingMount: Symptom = ({ node }) => {
+  if (node.container === null) return missingDataDiskOf(node)?.message ?? null;
+  return isContainerRunning(node) ? null : (missingMountsOf(node)[0]?.message ?? null);
+};
+
+/** Finds an error of Docker that no missing mount, image or limit explains. */
+const otherDockerError: Symptom = evidence => {
+  const lacksMount = missingMountsOf(evidence.node).some(({ kind }) => kind !== 'scratch');
+  const knownError = anySymptom(dockerErrorSymptom(NO_IMAGE), dockerErrorSymptom(NO_LIMITS));
+  return lacksMount || knownError(evidence) !== null ? null : dockerErrorSymptom(/\S/)(evidence);
+};
+
+/** Finds an empty data folder of a node that neither runs on without its data nor has its disks mixed up. */
+const dataLostBeforeStart: Symptom = evidence => {
+  const { node } = evidence;
+  if (isRunningWithLostData(node) || node.state.data === 'misplaced') return null;
+
+  const refusedStart = stillWaitingLogSymptom(/NOT STARTED: (?!.* older copy).*Is its disk mounted\?/);
+  return anySymptom(refusedStart, emptyFolders)(evidence);
+};
+
 /**
  * The known reasons why a node is unhealthy. If several match, the earlier one is the more likely. The log patterns
  * come from StarRocks' source (NodeMgr, heartbeat_server.cpp, MetaHelper), from BDB JE and Docker, or from the logs of
  * real FEs.
  */
 export const KNOWN_CAUSES: readonly KnownCause[] = [
-  // --- the container cannot run at all
+  // --- Causes that keep the container from running at all
   {
     code: 'D_IMAGE',
-    symptom: anySymptom(dockerErrorSymptom(NO_IMAGE), ({ node }) =>
-      node.machine?.image_ids_by_reference[node.service.image] === null && node.container === null
-        ? `${node.service.image} is not on the machine, and there is no container`
-        : null,
-    ),
+    symptom: anySymptom(dockerErrorSymptom(NO_IMAGE), missingImage),
     cause: 'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
     advice: way`${RUN_DEPLOY}. If the pull fails, run \`docker pull\` for that image on the machine: the error shows whether the registry, the name or the login is wrong.`,
   },
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
     code: 'D_NOT_MOUNTED',
-    symptom: ({ node }) => {
-      if (node.container === null) return missingDataDiskOf(node)?.message ?? null;
-      return isContainerRunning(node) ? null : (missingMountsOf(node)[0]?.message ?? null);
-    },
+    symptom: missingMount,
     cause: 'The machine lacks a disk or a file that its container mounts.',
     advice: way`${byHand('mount', 'mount the disk, or put the file back')}. If the node does not start within a minute, run ${command('start')}.`,
   },
   {
     code: 'D_NOT_STARTED',
-    symptom: evidence =>
-      missingMountsOf(evidence.node).every(({ kind }) => kind === 'scratch') &&
-      anySymptom(dockerErrorSymptom(NO_IMAGE), dockerErrorSymptom(NO_LIMITS))(evidence) === null
-        ? dockerErrorSymptom(/\S/)(evidence)
-        : null,
+    symptom: otherDockerError,
     cause: 'Docker could not start its container.',
     advice: way`${byHand('other', 'fix the error that Docker reports on that machine')}, then ${RUN_DEPLOY}.`,
   },
@@ -480,13 +495,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_DATA_LOST',
-    symptom: evidence =>
-      isRunningWithLostData(evidence.node) || evidence.node.state.data === 'misplaced'
-        ? null
-        : anySymptom(
-            stillWaitingLogSymptom(/NOT STARTED: (?!.* older copy).*Is its disk mounted\?/),
-            emptyFolders,
-          )(evidence),
+    symptom: dataLostBeforeStart,
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
     advice: evidence =>
       anyOf(
@@ -522,7 +531,6 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_SECOND_CLUSTER',
     symptom: anySymptom(
       symptomOnlyForNodeKind('fe', errMsgColumnSymptom(/invalid parameter|invalid cluster id/i)),
-
       answerFromOtherClusterSymptom,
     ),
     cause:
@@ -595,8 +603,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_FE_PORTS_DIFFER',
-    symptom: symptomOnlyForNodeKind('fe', ({ view: v }) => {
-      const ports = new Set(v.rows?.frontends.map(row => row.edit_log_port));
+    symptom: symptomOnlyForNodeKind('fe', ({ view }) => {
+      const ports = new Set(view.rows?.frontends.map(row => row.edit_log_port));
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
     cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
@@ -649,8 +657,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_WAITS_TO_BE_ADDED',
     symptom: anySymptom(
       stillWaitingLogSymptom(/current node is not added to the group\. please add it first|must register/i),
-      ({ node, view: v }) =>
-        node.row === null && v.rows !== null && isContainerRunning(node)
+      ({ node, view }) =>
+        node.row === null && view.rows !== null && isContainerRunning(node)
           ? 'it runs, but has no row in SHOW FRONTENDS or SHOW BACKENDS'
           : null,
     ),
@@ -689,7 +697,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'The FE that it wants to join is not up yet.',
     advice: way`Start that FE first: ${command('start')}. \`diagnose\` shows why it is down.`,
   },
-  // --- a BE cannot register
+  // --- Causes that keep a BE from registering
   {
     code: 'D_WRONG_FE_HOST',
     symptom: symptomOnlyForNodeKind('be', wrongFeHostSymptom),
@@ -707,7 +715,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_ERROR_ANSWER',
-    symptom: ({ view: v, node }) => errorAnswerOf(v.world, node.key)?.text ?? null,
+    symptom: ({ view, node }) => errorAnswerOf(view.world, node.key)?.text ?? null,
     cause: 'The FE runs, but answers with an error.',
     advice: way`Look for that error in its log (${LOGS}).`,
   },

@@ -47,19 +47,24 @@ const HARMLESS_JVM_OPTION = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog
  * the conf files value by value, with variables expanded, and the containers' Docker settings.
  */
 export function compareUnmanagedContainersWithConfig(desired: DesiredState, world: World): World {
-  const backendCount = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
+  const backendCount = desired.cluster.hosts.flatMap(({ be }) =>
+    be.filter(service => !isComputeService(service)),
+  ).length;
+
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
     if (!answer.known || answer.value.hand_made_containers.length === 0) return [address, answer] as const;
+
     const files = desired.filesByHost.get(address) ?? new Map<string, Buffer>();
-    const hand_made_containers = answer.value.hand_made_containers.map(hand => ({
-      ...hand,
+    const hand_made_containers = answer.value.hand_made_containers.map(container => ({
+      ...container,
       conf_differences: [
-        ...confDifferences(hand, files, { release: desired.cluster.version, address, backendCount }),
-        ...containerDifferences(hand, composeOf(files), secretNames(desired, address, hand.service)),
+        ...confDifferences(container, files, { release: desired.cluster.version, address, backendCount }),
+        ...containerDifferences(container, composeOf(files), secretNames(desired, address, container.service)),
       ],
     }));
     return [address, knownValue({ ...answer.value, hand_made_containers })] as const;
   });
+
   return { ...world, hosts: Object.fromEntries(hosts) };
 }
 
@@ -74,32 +79,38 @@ const composeOf = (files: ReadonlyMap<string, Buffer>): string =>
   files.get('docker-compose.yml')?.toString('utf8') ?? '';
 
 function confDifferences(
-  hand: HandMadeContainer,
+  container: HandMadeContainer,
   files: ReadonlyMap<string, Buffer>,
-  place: Omit<SettingContext, 'kind'>,
+  context: Omit<SettingContext, 'kind'>,
 ): string[] {
-  const service = hand.service as ServiceName;
+  const service = container.service as ServiceName;
   const name = service.replace('starrocks-', '');
   const kind = name.startsWith('fe') ? 'fe' : 'be';
   const text = files.get(`conf/${name}/${name.replace(/-\d+$/, '')}.conf`)?.toString('utf8');
   if (text === undefined) return [];
-  if (hand.conf_text === null) return [`its ${kind}.conf could not be read`];
+  if (container.conf_text === null) return [`its ${kind}.conf could not be read`];
+
+  const home = { STARROCKS_HOME: `/opt/starrocks/${kind}` };
   const env = parseCompiledConf(files.get(`${service}.env`)?.toString('utf8') ?? '', {});
-  const wanted = parseCompiledConf(text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...Object.fromEntries(env) });
-  const found = parseHandWrittenConf(kind, hand.conf_text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
-  const kept = (key: string): boolean => kind === 'fe' && LOG_RETENTION_KEY.test(key) && found.has(key);
-  const ours = (key: string): boolean => (IGNORED_KEY.test(key) && !kept(key)) || key === SPILL_KEY;
-  const spill = found.get(SPILL_KEY) ?? '';
-  const names = new Set([...wanted.keys(), ...found.keys()].filter(key => !ours(key)));
-  const values = [...names]
-    .filter(key => !isEquivalentSetting(key, found.get(key), wanted.get(key), { kind, ...place }))
-    .filter(key => !(found.has(key) && isSecretPlaceholder(wanted.get(key))))
-    .map(key => `${kind}.conf: ${key} is ${maskedValue(key, found)} instead of ${maskedValue(key, wanted)}`);
+  const compiled = parseCompiledConf(text, { ...home, ...Object.fromEntries(env) });
+  const existing = parseHandWrittenConf(kind, container.conf_text, { ...home, ...container.env });
+
+  const isOwnRetention = (key: string): boolean => kind === 'fe' && LOG_RETENTION_KEY.test(key) && existing.has(key);
+  const isIgnored = (key: string): boolean => (IGNORED_KEY.test(key) && !isOwnRetention(key)) || key === SPILL_KEY;
+  const valueDifferences = [...new Set([...compiled.keys(), ...existing.keys()])]
+    .filter(key => !isIgnored(key))
+    .filter(key => !isEquivalentSetting(key, existing.get(key), compiled.get(key), { kind, ...context }))
+    .filter(key => !(existing.has(key) && isSecretPlaceholder(compiled.get(key))))
+    .map(key => `${kind}.conf: ${key} is ${maskedValue(key, existing)} instead of ${maskedValue(key, compiled)}`);
+
+  const spillFolder = existing.get(SPILL_KEY) ?? '';
+  const hasSameSpillFolder = spillFolder === compiled.get(SPILL_KEY);
+
   return [
-    ...values,
-    ...(spill === wanted.get(SPILL_KEY) ? [] : describeSpillFolderMismatch(hand, composeOf(files), spill)),
-    ...(kind === 'fe' ? heapDifference(heapMib(wanted), heapMib(found)) : []),
-    ...lostOptionsDifference(kind, extraJvmOptions(kind, wanted, found)),
+    ...valueDifferences,
+    ...(hasSameSpillFolder ? [] : describeSpillFolderMismatch(container, composeOf(files), spillFolder)),
+    ...(kind === 'fe' ? heapDifference(heapMib(compiled), heapMib(existing)) : []),
+    ...lostOptionsDifference(kind, extraJvmOptions(kind, compiled, existing)),
   ];
 }
 
@@ -116,23 +127,23 @@ const maskedValue = (key: string, conf: ReadonlyMap<string, string>): string =>
   conf.has(key) && holdsSecret(key, conf.get(key) ?? '') ? 'a secret' : (conf.get(key) ?? 'unset');
 
 /**
- * Returns the JVM options that an existing node's conf (`found`) has and the compiled conf (`wanted`) lacks, such as
- * those for Kerberos, agents and opened packages. Leaves out the heap size of an FE, and options that can be dropped
- * without harm.
+ * Returns the JVM options that an existing node's conf has and the compiled conf lacks, such as those for Kerberos,
+ * agents and opened packages. Leaves out the heap size of an FE, and options that can be dropped without harm.
  */
 export function extraJvmOptions(
   kind: 'fe' | 'be',
-  wanted: ReadonlyMap<string, string>,
-  found: ReadonlyMap<string, string>,
+  compiled: ReadonlyMap<string, string>,
+  existing: ReadonlyMap<string, string>,
 ): string[] {
-  const ours = jvmOptionsInConf(wanted);
-  const told = (option: string): boolean =>
+  const compiledOptions = jvmOptionsInConf(compiled);
+  const matters = (option: string): boolean =>
     !HARMLESS_JVM_OPTION.test(option) && !(kind === 'fe' && option.startsWith('-Xmx'));
-  return jvmOptionsInConf(found).filter(option => !ours.includes(option) && told(option));
+  return jvmOptionsInConf(existing).filter(option => !compiledOptions.includes(option) && matters(option));
 }
 
 function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): string[] {
   if (lost.length === 0) return [];
+
   const masked = lost.map(option => (secretProperties(option).length > 0 ? option.replace(/=.*/, '=***') : option));
   return [`${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``];
 }
@@ -147,12 +158,13 @@ export function jvmOptionsInConf(conf: ReadonlyMap<string, string>): string[] {
     const isArgument = !/^[-$]/.test(word) && options.length > 0;
     options.push(isArgument ? `${options.pop()} ${word}` : word);
   }
+
   return options.filter(option => /^--?[a-z]/i.test(option)).map(option => option.replace(/^(--[\w-]+) /, '$1='));
 }
 
 /** Reports a different heap size: the next restart would use the compiled size, which may not fit on the machine. */
-const heapDifference = (wanted: number, found: number): string[] =>
-  wanted === found ? [] : [`fe.conf: the heap (-Xmx) is ${found} MiB instead of ${wanted} MiB`];
+const heapDifference = (compiledMib: number, existingMib: number): string[] =>
+  compiledMib === existingMib ? [] : [`fe.conf: the heap (-Xmx) is ${existingMib} MiB instead of ${compiledMib} MiB`];
 
 /** The node whose setting is compared, and its cluster. */
 interface SettingContext {
@@ -176,32 +188,39 @@ const FOLDER_KEYS = new Set(['meta_dir', 'storage_root_path']);
 
 /**
  * Whether a node would run in the same way with either value. A missing value means StarRocks' default.
- * @param found value in the conf file of the hand-made container
- * @param wanted value in the compiled one
+ * @param existing value in the conf file of the hand-made container
+ * @param compiled value in the compiled conf file
  */
 export function isEquivalentSetting(
   key: string,
-  found: string | undefined,
-  wanted: string | undefined,
+  existing: string | undefined,
+  compiled: string | undefined,
   { kind, release, address, backendCount }: SettingContext,
 ): boolean {
-  if (found === wanted || FOLDER_KEYS.has(key)) return true;
+  if (existing === compiled || FOLDER_KEYS.has(key)) return true;
   // This setting makes no difference: a deploy drops a decommissioned BE itself, whether or not StarRocks would.
   if (key === 'drop_backend_after_decommission') return true;
+
   // This tool tunes some settings to make restarts smoother. They count as equal if the user has left them at their
   // default, because the node then loses nothing by taking our value.
-  if (wanted !== undefined && wanted === RESTART_SETTINGS.get(key))
-    return found === undefined || found === settingDefault(kind, key, release);
+  if (compiled !== undefined && compiled === RESTART_SETTINGS.get(key))
+    return existing === undefined || existing === settingDefault(kind, key, release);
+
   // A node that is registered by name uses the address of that name, whatever the networks are.
   if (key === 'priority_networks' && isHostNameRatherThanIp(address)) return true;
   // Without `priority_networks` a node picks an IPv4 address. With it, one of the networks must contain the address.
   if (key === 'priority_networks')
-    return found === undefined ? !isIpv6(address) : found.split(';').some(one => networkContains(one, address));
+    return existing === undefined
+      ? !isIpv6(address)
+      : existing.split(';').some(network => networkContains(network, address));
+
   // A replica count above the number of BEs counts as equal to that number, because no table could be created with it.
-  if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backendCount) === Number(wanted)) return true;
-  if (found !== undefined && wanted !== undefined) return false;
-  const only = found ?? wanted ?? '';
-  return kind === 'fe' ? isFeDefault(key, only, release) === true : BE_DEFAULTS[key] === only;
+  if (key === 'default_replication_num' && Math.min(Number(existing ?? 3), backendCount) === Number(compiled))
+    return true;
+
+  if (existing !== undefined && compiled !== undefined) return false;
+  const explicitValue = existing ?? compiled ?? '';
+  return kind === 'fe' ? isFeDefault(key, explicitValue, release) === true : BE_DEFAULTS[key] === explicitValue;
 }
 
 /** Returns the 32 or 128 bits of an IP address as text. */
@@ -210,6 +229,7 @@ function bitsOf(address: string): string {
     parts.map(part => Number.parseInt(part, base).toString(2).padStart(width, '0')).join('');
   const ipv6 = shortIpv6(address);
   if (ipv6 === undefined) return binary(address.split('.'), 10, 8);
+
   const [front = '', back = ''] = ipv6.split('::').map(half => binary(half.match(/\w+/g) ?? [], 16, 16));
   return front.padEnd(128 - back.length, '0') + back;
 }
@@ -218,8 +238,10 @@ function bitsOf(address: string): string {
 function networkContains(network: string, address: string): boolean {
   const [base = '', length = '128'] = network.trim().split('/');
   if (!(Number(length) >= 0)) return false;
-  const [wanted, found] = [bitsOf(base), bitsOf(address)];
-  return wanted.length === found.length && found.startsWith(wanted.slice(0, Number(length)));
+
+  const networkBits = bitsOf(base);
+  const addressBits = bitsOf(address);
+  return networkBits.length === addressBits.length && addressBits.startsWith(networkBits.slice(0, Number(length)));
 }
 
 /** How reports name the `ulimits` of cluster.yaml for which this tool sets no default. */
@@ -243,29 +265,30 @@ interface ComposeService {
  * @param secrets names of the environment variables through which a deploy passes secrets
  */
 export function containerDifferences(
-  hand: HandMadeContainer,
+  container: HandMadeContainer,
   compose: string,
   secrets: readonly string[] = [],
 ): string[] {
-  const service = serviceOf(hand.service, compose);
-  const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
+  const service = serviceOf(container.service, compose);
+  const kind = container.service === 'starrocks-fe' ? 'fe' : 'be';
   const cpus = service.cpu_quota === undefined ? undefined : service.cpu_quota / 100_000;
+
   return [
-    ...userDifference(hand.user, service.command ?? []),
-    ...environmentDifferences(hand, service, { kind, secretEnvNames: secrets }),
-    ...limitDifference('CPU limit', `resources.${kind}_cpus`, hand.cpu_limit, cpus),
-    ...(kind === 'be' ? limitDifference('set of CPUs', 'be.cpuset', hand.cpuset, service.cpuset) : []),
+    ...userDifference(container.user, service.command ?? []),
+    ...environmentDifferences(container, service, { kind, secretEnvNames: secrets }),
+    ...limitDifference('CPU limit', `resources.${kind}_cpus`, container.cpu_limit, cpus),
+    ...(kind === 'be' ? limitDifference('set of CPUs', 'be.cpuset', container.cpuset, service.cpuset) : []),
     ...limitDifference(
       'set of NUMA nodes',
       kind === 'be' ? 'be.memory_nodes' : 'resources.memory_nodes',
-      hand.memory_nodes,
+      container.memory_nodes,
       service['x-memory-nodes'],
     ),
     ...Object.entries(LIMITS).flatMap(([name, words]) =>
-      limitDifference(words, `ulimits.${name}`, hand.ulimits_by_name?.[name], service.ulimits?.[name]?.hard),
+      limitDifference(words, `ulimits.${name}`, container.ulimits_by_name?.[name], service.ulimits?.[name]?.hard),
     ),
-    ...lostHostNames(hand.extra_hosts ?? [], service.command ?? []),
-    ...lostMounts(hand, mountsOf(service), kind),
+    ...lostHostNames(container.extra_hosts ?? [], service.command ?? []),
+    ...lostMounts(container, mountsOf(service), kind),
   ];
 }
 
@@ -273,11 +296,13 @@ export function containerDifferences(
  * Returns a phrase if the existing container runs as another user than its replacement would.
  * @param command the new container's command, in which the user id follows the path of as-user.sh
  */
-function userDifference(is = 'root', command: readonly string[]): string[] {
-  const wanted = command[command.findIndex(word => word.endsWith('/as-user.sh')) + 1] ?? '';
-  const next = /^\d+(:\d+)?$/.test(wanted) ? wanted : 'root';
-  const first = (user: string): string => user.replace(/^(root|0)$/, '0').split(':')[0] ?? '';
-  return first(is) === first(next) ? [] : [`it runs as the user ${is}, and the next one as ${next}: see \`run_as\``];
+function userDifference(currentUser = 'root', command: readonly string[]): string[] {
+  const argument = command[command.findIndex(word => word.endsWith('/as-user.sh')) + 1] ?? '';
+  const nextUser = /^\d+(:\d+)?$/.test(argument) ? argument : 'root';
+
+  const userId = (user: string): string => user.replace(/^(root|0)$/, '0').split(':')[0] ?? '';
+  if (userId(currentUser) === userId(nextUser)) return [];
+  return [`it runs as the user ${currentUser}, and the next one as ${nextUser}: see \`run_as\``];
 }
 
 /** Returns the mounts of a Compose service, as a map from the path in the container to the path on the machine. */
@@ -299,17 +324,22 @@ const MANAGED_MOUNT =
 
 function lostMounts(
   { mount_sources_by_target, conf_text, env }: HandMadeContainer,
-  wanted: ReadonlyMap<string, string>,
+  compiledMounts: ReadonlyMap<string, string>,
   kind: 'fe' | 'be',
 ): string[] {
   // Mounts of the data, log and spill folders that the conf names are not lost: cluster.yaml has separate keys for
   // them.
-  const folders = (conf_text ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
-  const named = [conf_text ?? '', ...Object.values(env)].join('\n');
+  const folderLines = (conf_text ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
+
+  const settingsText = [conf_text ?? '', ...Object.values(env)].join('\n');
   const lost = Object.entries(mount_sources_by_target).filter(
     ([target]) =>
-      !isUnusedScript(target, named) && !MANAGED_MOUNT.test(target) && !wanted.has(target) && !folders.includes(target),
+      !isUnusedScript(target, settingsText) &&
+      !MANAGED_MOUNT.test(target) &&
+      !compiledMounts.has(target) &&
+      !folderLines.includes(target),
   );
+
   return lost.map(([target, source]) => {
     const name = target.replace(`/opt/starrocks/${kind}/conf/`, '');
     return `it would lose ${target}; keep it with \`${kind}_files: { ${name}: ${source} }\``;
@@ -320,12 +350,13 @@ function lostMounts(
  * Returns a phrase that lists the container's extra /etc/hosts entries (`name:address`) that its replacement would
  * lack. The replacement gets its entries as `address name` arguments of its command.
  */
-function lostHostNames(given: readonly string[], command: readonly string[]): string[] {
-  const wanted = new Set(command);
-  const lost = given.filter(entry => {
+function lostHostNames(entries: readonly string[], command: readonly string[]): string[] {
+  const commandWords = new Set(command);
+  const lost = entries.filter(entry => {
     const [name = '', ...address] = entry.split(/[:=]/);
-    return !wanted.has(`${address.join(':').replace(/^\[|\]$/g, '')} ${name}`);
+    return !commandWords.has(`${address.join(':').replace(/^\[|\]$/g, '')} ${name}`);
   });
+
   return lost.length === 0 ? [] : [`it would lose the names ${lost.join(', ')}; keep them with \`extra_hosts\``];
 }
 
@@ -339,17 +370,16 @@ const SPILL_PATH = '/opt/starrocks/be/spill';
 /**
  * Reports the spill folder of a hand-made BE, if it is on the machine and the new container would not use it. A spill
  * folder inside the container does not matter.
- * @param folder what the conf file of the running BE names
+ * @param folder the spill folder in the conf file of the running BE
  */
-export function describeSpillFolderMismatch(hand: HandMadeContainer, compose: string, folder: string): string[] {
-  const at = Object.keys(hand.mount_sources_by_target).find(
-    mount => folder === mount || folder.startsWith(`${mount}/`),
-  );
-  if (at === undefined) return [];
-  const is = `${hand.mount_sources_by_target[at]}${folder.slice(at.length)}`;
-  return mountsOf(serviceOf(hand.service, compose)).get(SPILL_PATH) === is
-    ? []
-    : [`it spills to ${is}; keep that with \`folders.be_spill\``];
+export function describeSpillFolderMismatch(container: HandMadeContainer, compose: string, folder: string): string[] {
+  const mounts = container.mount_sources_by_target;
+  const target = Object.keys(mounts).find(mount => folder === mount || folder.startsWith(`${mount}/`));
+  if (target === undefined) return [];
+
+  const pathOnMachine = `${mounts[target]}${folder.slice(target.length)}`;
+  const isKept = mountsOf(serviceOf(container.service, compose)).get(SPILL_PATH) === pathOnMachine;
+  return isKept ? [] : [`it spills to ${pathOnMachine}; keep that with \`folders.be_spill\``];
 }
 
 function environmentDifferences(
@@ -358,24 +388,25 @@ function environmentDifferences(
   { kind, secretEnvNames }: { readonly kind: 'fe' | 'be'; readonly secretEnvNames: readonly string[] },
 ): string[] {
   const key = `${kind}_env`;
-  const wanted = new Map(
+  const compiled = new Map(
     (service.environment ?? []).map(line => {
       const [name = '', ...value] = line.replaceAll('$$', () => '$').split('=');
       return [name, value.join('=')] as const;
     }),
   );
-  const names = [...new Set([...Object.keys(env), ...wanted.keys()])].filter(
-    // Skip the variables that come from the image: the new container gets them too.
-    name =>
-      !isReservedEnvName(name) &&
-      !secretEnvNames.includes(name) &&
-      (wanted.has(name) || !isAppEnvVariable(name)) &&
-      env[name] !== wanted.get(name) &&
-      (wanted.has(name) || !image_env_names.includes(name)),
+
+  // Skip the variables that come from the image: the new container gets them too.
+  const isCompared = (name: string): boolean =>
+    !isReservedEnvName(name) &&
+    !secretEnvNames.includes(name) &&
+    (compiled.has(name) || (!isAppEnvVariable(name) && !image_env_names.includes(name)));
+  const names = [...new Set([...Object.keys(env), ...compiled.keys()])].filter(
+    name => isCompared(name) && env[name] !== compiled.get(name),
   );
+
   return names.map(name => {
-    const keeps = holdsSecret(name, env[name] ?? '') ? `${kind}_secrets` : key;
-    if (!wanted.has(name)) return `it would lose the environment variable ${name}; keep it with \`${keeps}\``;
+    const keyToKeep = holdsSecret(name, env[name] ?? '') ? `${kind}_secrets` : key;
+    if (!compiled.has(name)) return `it would lose the environment variable ${name}; keep it with \`${keyToKeep}\``;
     if (env[name] === undefined) return `it has no environment variable ${name}, which \`${key}\` sets`;
     return `its environment variable ${name} has another value than \`${key}\` gives it`;
   });
@@ -383,5 +414,5 @@ function environmentDifferences(
 
 type Limit = number | string | undefined;
 
-const limitDifference = (name: string, key: string, is: Limit, wanted: Limit): string[] =>
-  is === wanted ? [] : [`its ${name} (\`${key}\`) is ${is ?? 'unset'} instead of ${wanted ?? 'unset'}`];
+const limitDifference = (name: string, key: string, existing: Limit, compiled: Limit): string[] =>
+  existing === compiled ? [] : [`its ${name} (\`${key}\`) is ${existing ?? 'unset'} instead of ${compiled ?? 'unset'}`];

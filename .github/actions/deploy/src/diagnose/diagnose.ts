@@ -64,12 +64,12 @@ import { withStrandedFrontends } from './stranded-frontends.ts';
 import { containerStoppedSymptom, isInPersistentCrashLoop } from './symptoms.ts';
 
 /** The most causes to report for one node. More would only confuse the reader. */
-const PER_NODE = 3;
+const MAX_CAUSES_PER_NODE = 3;
 
 /**
  * Returns the likely causes for every unhealthy node, the most likely one first.
  * @param answers of the machines that were asked, by address
- * @param changes what this run has changed before it restarted a node, by node key
+ * @param changes the change that this run has made before it restarted a node, by node key
  */
 export function diagnoseCluster(
   desired: ClusterJson,
@@ -94,55 +94,71 @@ function withLeastRepair(view: ClusterView, diagnoses: readonly Diagnosis[]): Di
 }
 
 function diagnoseNodes(
-  v: ClusterView,
+  view: ClusterView,
   answers: ReadonlyMap<string, ProbeAnswer>,
   changes: ReadonlyMap<string, string>,
 ): Diagnosis[] {
-  const { desired, world } = v;
-  const declared = [...v.frontends, ...v.backends];
+  const { desired, world } = view;
+  const declared = [...view.frontends, ...view.backends];
   if (declared.length > 0 && declared.every(isNewNode)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
-  const machines = desired.hosts.flatMap(host =>
-    host.maintenance ? [] : (diagnoseMachine(host, v, world.hosts[host.address]) ?? []),
+
+  const ofMachines = desired.hosts.flatMap(host =>
+    host.maintenance ? [] : (diagnoseMachine(host, view, world.hosts[host.address]) ?? []),
   );
-  const dark = new Set(machines.map(({ node }) => node));
-  const named = undeclaredMembers(v).filter(({ code }) => code === 'E_RENAMED');
-  const told = new Set(named.flatMap(({ candidateNodes }) => candidateNodes));
-  const sick = unhealthyNodes(v)
-    .filter(node => !dark.has(node.host.address) && !told.has(node))
-    .map(node => collectNodeEvidence(v, node, answers));
+  const renamedRows = undeclaredMembers(view).filter(({ code }) => code === 'E_RENAMED');
+
+  const diagnosedMachines = new Set(ofMachines.map(({ node }) => node));
+  const renamedNodes = new Set(renamedRows.flatMap(({ candidateNodes }) => candidateNodes));
+  const unhealthy = unhealthyNodes(view)
+    .filter(node => !diagnosedMachines.has(node.host.address) && !renamedNodes.has(node))
+    .map(node => collectNodeEvidence(view, node, answers));
   // A node may be unwell for a moment, such as after a late heartbeat. That must not hide a known fault.
-  const all = sick
+  const causes = unhealthy
     .flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)))
-    .sort((one, other) => Number(one.code === 'D_UNKNOWN') - Number(other.code === 'D_UNKNOWN'));
+    .sort((a, b) => Number(a.code === 'D_UNKNOWN') - Number(b.code === 'D_UNKNOWN'));
+
   // The metadata of another cluster names followers that this one never had.
-  const isLost = machines.every(({ code }) => code !== 'D_OTHER_CLUSTER') && isMajorityLost(v);
-  if (isLost || recoveringFrontend(v) !== undefined) {
-    const cluster = isLost ? [diagnoseLostMajority(v)] : unfinishedRecoveryProblems(v).map(diagnoseRecovery);
-    const own = all.filter(({ code }) => !CONSEQUENCES.has(code) && !VAGUE.has(code) && code !== 'D_NOT_DEPLOYED');
-    // The other nodes only wait for the cluster, so they share its diagnosis.
-    const others = sick.filter(({ node }) => own.every(one => one.node !== node.key));
-    const shared = others.flatMap(({ node }) =>
-      cluster.map(one => ({ ...one, node: node.key, seen: containerText(node) })),
-    );
-    return [...cluster, ...machines, ...withHealthFailures(v, own), ...shared];
+  const hasLostMajority = ofMachines.every(({ code }) => code !== 'D_OTHER_CLUSTER') && isMajorityLost(view);
+  if (hasLostMajority || recoveringFrontend(view) !== undefined) {
+    const ofCluster = hasLostMajority
+      ? [diagnoseLostMajority(view)]
+      : unfinishedRecoveryProblems(view).map(diagnoseRecovery);
+    const ownFaults = causes.filter(({ code }) => isOwnFault(code) && code !== 'D_NOT_DEPLOYED');
+    const waiting = unhealthy.filter(({ node }) => ownFaults.every(fault => fault.node !== node.key));
+    return [...ofCluster, ...ofMachines, ...withHealthFailures(view, ownFaults), ...shareDiagnoses(ofCluster, waiting)];
   }
-  // While no FE leads, a follower that crashes on its own or cannot vote explains why the other nodes wait.
-  const isExplained =
-    v.rows === null &&
-    (sick.some(one => isInPersistentCrashLoop(one) && isFollower(one.node)) ||
-      v.frontends.some(node => isFollower(node) && whyNodeDoesNotCount(v, node) !== null));
-  const nodes = withHealthFailures(v, isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all);
+
+  const shownCauses = hasFollowerThatBlocksElection(view, unhealthy)
+    ? causes.filter(({ code }) => !CONSEQUENCES.has(code))
+    : causes;
+  const ofNodes = withHealthFailures(view, shownCauses);
   return [
-    ...diagnoseDamagedMajority(v, nodes, sick),
-    ...machines,
-    ...named.map(diagnoseRenamedRow),
-    ...nodes,
-    ...diagnoseBlockedRoutes(v, answers, nodes),
+    ...diagnoseDamagedMajority(view, ofNodes, unhealthy),
+    ...ofMachines,
+    ...renamedRows.map(diagnoseRenamedRow),
+    ...ofNodes,
+    ...diagnoseBlockedRoutes(view, answers, ofNodes),
   ];
 }
 
-function diagnoseLostMajority(v: ClusterView, calledLost?: CalledLost): Diagnosis {
-  const problem = lostMajorityProblem(v, calledLost);
+/** Nodes that only wait for the cluster share its diagnosis. */
+const shareDiagnoses = (ofCluster: readonly Diagnosis[], waiting: readonly NodeEvidence[]): Diagnosis[] =>
+  waiting.flatMap(({ node }) =>
+    ofCluster.map(diagnosis => ({ ...diagnosis, node: node.key, seen: containerText(node) })),
+  );
+
+/** While no FE leads, a follower that crashes on its own or cannot vote explains why the other nodes wait. */
+function hasFollowerThatBlocksElection(view: ClusterView, unhealthy: readonly NodeEvidence[]): boolean {
+  if (view.rows !== null) return false;
+
+  return (
+    unhealthy.some(evidence => isInPersistentCrashLoop(evidence) && isFollower(evidence.node)) ||
+    view.frontends.some(node => isFollower(node) && whyNodeDoesNotCount(view, node) !== null)
+  );
+}
+
+function diagnoseLostMajority(view: ClusterView, calledLost?: CalledLost): Diagnosis {
+  const problem = lostMajorityProblem(view, calledLost);
   return {
     node: 'cluster',
     code: 'D_MAJORITY_LOST',
@@ -164,21 +180,21 @@ const UNUSABLE_METADATA: ReadonlySet<Diagnosis['code']> = new Set([
  * an error that the FEs share is no sign of lost metadata.
  */
 function diagnoseDamagedMajority(
-  v: ClusterView,
-  found: readonly Diagnosis[],
-  sick: readonly NodeEvidence[],
+  view: ClusterView,
+  diagnoses: readonly Diagnosis[],
+  unhealthy: readonly NodeEvidence[],
 ): Diagnosis[] {
   const mustRejoin = ({ code, ways_out = [] }: Diagnosis): boolean =>
-    UNUSABLE_METADATA.has(code) || ways_out.flat().some(one => 'run' in one && one.run === 'rejoin');
-  const failures = sick.flatMap(evidence => {
-    const diagnosis = found.find(one => one.node === evidence.node.key && mustRejoin(one));
+    UNUSABLE_METADATA.has(code) || ways_out.flat().some(remedy => 'run' in remedy && remedy.run === 'rejoin');
+  const failures = unhealthy.flatMap(evidence => {
+    const diagnosis = diagnoses.find(candidate => candidate.node === evidence.node.key && mustRejoin(candidate));
     return diagnosis === undefined || evidence.node.service.kind !== 'fe' ? [] : { evidence, diagnosis };
   });
 
   const lost = new Set(failures.map(({ evidence }) => evidence.node.host.address));
-  if (v.rows !== null || lost.size === 0 || quorumByMachines(v, lost).holdsWith('possible')) return [];
+  if (view.rows !== null || lost.size === 0 || quorumByMachines(view, lost).holdsWith('possible')) return [];
 
-  return [diagnoseSharedError(v, failures) ?? diagnoseLostMajority(v, lost)];
+  return [diagnoseSharedError(view, failures) ?? diagnoseLostMajority(view, lost)];
 }
 
 const diagnoseRecovery = (problem: Refusal): Diagnosis => ({
@@ -190,17 +206,18 @@ const diagnoseRecovery = (problem: Refusal): Diagnosis => ({
 });
 
 /** Adds the failures of health checks, which also nodes have that answer, unless a node's diagnosis names them already. */
-function withHealthFailures(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {
-  const failures = healthFindingsOf(v).flatMap(
-    ({ check, level, node, message, advice = check.advice }): Diagnosis[] => {
-      const { name, code = 'D_HEALTH', whyItMatters: cause } = check;
-      const isTold = found.some(one => one.code === code && (one.node === node || one.node.startsWith(`${node}/`)));
-      return level !== 'fail' || isTold
-        ? []
-        : [{ node: node ?? 'cluster', code, check: name, seen: message, cause, ...asTodo(advice) }];
-    },
-  );
-  return [...failures, ...found];
+function withHealthFailures(view: ClusterView, diagnoses: readonly Diagnosis[]): Diagnosis[] {
+  const failures = healthFindingsOf(view).flatMap((finding): Diagnosis[] => {
+    const { check, level, node, message, advice = check.advice } = finding;
+    const { name, code = 'D_HEALTH', whyItMatters: cause } = check;
+    const isAboutNode = (diagnosis: Diagnosis) => diagnosis.node === node || diagnosis.node.startsWith(`${node}/`);
+    const isDiagnosed = diagnoses.some(diagnosis => diagnosis.code === code && isAboutNode(diagnosis));
+    if (level !== 'fail' || isDiagnosed) return [];
+
+    return [{ node: node ?? 'cluster', code, check: name, seen: message, cause, ...asTodo(advice) }];
+  });
+
+  return [...failures, ...diagnoses];
 }
 
 const diagnoseRenamedRow = ({ row, candidateNodes, message: cause, ...advice }: UndeclaredMember): Diagnosis => ({
@@ -230,18 +247,22 @@ const isFollower = ({ service }: ClusterNode): boolean => service.kind === 'fe' 
  * every node healthy.
  */
 function diagnoseBlockedRoutes(
-  v: ClusterView,
+  view: ClusterView,
   answers: ReadonlyMap<string, ProbeAnswer>,
-  told: readonly Diagnosis[],
+  diagnoses: readonly Diagnosis[],
 ): Diagnosis[] {
-  const known = told.map(({ seen }) => seen).join('\n');
-  return v.desired.hosts.flatMap(host => {
-    const [machine, probeAnswer] = [v.machines.get(host.address), answers.get(host.address)];
+  const knownEvidence = diagnoses.map(({ seen }) => seen).join('\n');
+
+  return view.desired.hosts.flatMap(host => {
+    const machine = view.machines.get(host.address);
+    const probeAnswer = answers.get(host.address);
     if (machine === undefined || probeAnswer === undefined) return [];
-    const seen = blockedRoutes({ host, machine, fleet: v, probeAnswer }, 'nodes')
+
+    const seen = blockedRoutes({ host, machine, fleet: view, probeAnswer }, 'nodes')
       .map(describeBlockedRoute)
-      .filter(text => !known.includes(text));
+      .filter(text => !knownEvidence.includes(text));
     if (seen.length === 0) return [];
+
     return {
       node: host.address,
       code: 'D_BLOCKED',
@@ -263,6 +284,9 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
   'D_STOPPED',
 ]);
 
+/** Whether the code names a specific fault of the node itself. */
+const isOwnFault = (code: Diagnosis['code']): boolean => !VAGUE.has(code) && !CONSEQUENCES.has(code);
+
 /** Codes whose advice is to wait. They are hidden if the node crashes or has a known fault, which no wait ends. */
 const ASK_FOR_PATIENCE: ReadonlySet<Diagnosis['code']> = new Set(['D_NOT_LISTENING', 'D_STARTING', 'D_STOPPING']);
 
@@ -270,32 +294,36 @@ const ASK_FOR_PATIENCE: ReadonlySet<Diagnosis['code']> = new Set(['D_NOT_LISTENI
  * Returns the most likely reason why a node is unhealthy, from the known cluster state and the container's log alone.
  * Returns null if they show no specific cause.
  */
-export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
+export function diagnoseFromLog(view: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
   const answer: ProbeAnswer = { containers: {}, logs, connectResultsByTarget: {}, machineFacts: {} };
-  const found = diagnoseNode(collectNodeEvidence(v, node, new Map([[node.host.address, answer]])));
-  return withLeastRepair(v, found).find(({ code }) => !VAGUE.has(code)) ?? null;
+  const diagnoses = diagnoseNode(collectNodeEvidence(view, node, new Map([[node.host.address, answer]])));
+  return withLeastRepair(view, diagnoses).find(({ code }) => !VAGUE.has(code)) ?? null;
 }
 
 /**
  * Returns the most likely causes of one node's failure.
- * @param change what this run changed before it restarted the node, if anything
+ * @param change the change that this run made before it restarted the node, if anything
  */
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
   if (isNewNode(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
+
   const matching = KNOWN_CAUSES.flatMap(({ code, symptom, cause, advice }): Diagnosis[] => {
     const seen = symptom(evidence);
     if (seen === null) return [];
     return [{ node: node.key, code, seen, cause, ...asTodo(typeof advice === 'function' ? advice(evidence) : advice) }];
   });
-  const isBroken = matching.some(({ code }) => code === 'D_CRASHES' || !(VAGUE.has(code) || CONSEQUENCES.has(code)));
-  const found = isBroken ? matching.filter(({ code }) => !ASK_FOR_PATIENCE.has(code)) : matching;
-  const own = found.filter(({ code }) => !CONSEQUENCES.has(code)).slice(0, PER_NODE);
+
+  const isBroken = matching.some(({ code }) => code === 'D_CRASHES' || isOwnFault(code));
+  const causes = isBroken ? matching.filter(({ code }) => !ASK_FOR_PATIENCE.has(code)) : matching;
+  const ownCauses = causes.filter(({ code }) => !CONSEQUENCES.has(code)).slice(0, MAX_CAUSES_PER_NODE);
+
   // A node that is stopped waits for nobody.
-  if (containerStoppedSymptom(evidence) !== null) return own;
-  if (!isInPersistentCrashLoop(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
-  return change === undefined ? own : own.map(one => afterChange(one, change));
+  if (containerStoppedSymptom(evidence) !== null) return ownCauses;
+  if (!isInPersistentCrashLoop(evidence))
+    return causes.length > 0 ? causes.slice(0, MAX_CAUSES_PER_NODE) : [unknownCause(evidence)];
+  return change === undefined ? ownCauses : ownCauses.map(diagnosis => afterChange(diagnosis, change));
 }
 
 const isNewNode = (node: NodeEvidence['node']): boolean =>
@@ -308,23 +336,22 @@ const NOT_DEPLOYED: Omit<Diagnosis, 'node'> = {
   ...asTodo(way`Run ${command('deploy')}.`),
 };
 
-const afterChange = (one: Diagnosis, change: string): Diagnosis => ({
-  ...one,
-  cause: `${one.cause} This run had just restarted it: ${change}.`,
+const afterChange = (diagnosis: Diagnosis, change: string): Diagnosis => ({
+  ...diagnosis,
+  cause: `${diagnosis.cause} This run had just restarted it: ${change}.`,
   ...asTodo(
     anyOf(
       way`${worded({ edit: 'revert-commit' }, 'revert that change')} and ${DEPLOY}, or correct it.`,
-      adviceOfDiagnosis(one),
+      adviceOfDiagnosis(diagnosis),
     ),
   ),
 });
 
 function unknownCause({ node, statusRowError, logSinceLastUp }: NodeEvidence): Diagnosis {
-  const row =
-    node.row === null
-      ? 'no row'
-      : `Alive=${node.row.alive}${statusRowError === '' ? '' : `, ErrMsg: ${statusRowError}`}`;
+  const errMsg = statusRowError === '' ? '' : `, ErrMsg: ${statusRowError}`;
+  const row = node.row === null ? 'no row' : `Alive=${node.row.alive}${errMsg}`;
   const line = firstLogError(logSinceLastUp) ?? '';
+
   return {
     node: node.key,
     code: 'D_UNKNOWN',
@@ -433,15 +460,17 @@ const UNUSABLE_LOGIN: Omit<UnreachedCause, 'sign'> = {
   advice: manualWay('Log in there with `ssh` as the same user, and fix what it reports.', 'reconnect'),
 };
 
-const silentMachine = (host: CompiledHost, v: ClusterView): Omit<UnreachedCause, 'sign'> => ({
+const silentMachine = (host: CompiledHost, view: ClusterView): Omit<UnreachedCause, 'sign'> => ({
   code: 'D_UNREACHABLE',
-  cause: Object.values(v.world.hosts).every(isMachineSilent)
+  cause: Object.values(view.world.hosts).every(isMachineSilent)
     ? 'No machine answers over SSH: this computer lacks its network, VPN or jump host, or all machines are down.'
     : 'The machine does not answer over SSH: it is down, or its network is.',
   advice: anyOf(
     manualWay('Look at the machine’s console.', 'reconnect'),
-    mayHoldLastMetadata(v, host) ? null : way`If it is away for a while, set ${yamlLine('maintenance', true)} for it.`,
-    adviceForGoneMachine(v, host),
+    mayHoldLastMetadata(view, host)
+      ? null
+      : way`If it is away for a while, set ${yamlLine('maintenance', true)} for it.`,
+    adviceForGoneMachine(view, host),
   ),
 });
 
@@ -449,7 +478,7 @@ const silentMachine = (host: CompiledHost, v: ClusterView): Omit<UnreachedCause,
  * Requirements on a machine without which none of its nodes can be inspected, each with its diagnosis code. The first
  * one that the machine fails is reported.
  */
-const HIDING: readonly (readonly [Diagnosis['code'], MachineCondition])[] = [
+const CONDITIONS_FOR_INSPECTION: readonly (readonly [Diagnosis['code'], MachineCondition])[] = [
   ['D_OTHER_CLUSTER', NOT_IN_OTHER_CLUSTER],
   ['D_PERMISSION', HAS_ROOT_RIGHTS],
   ['D_DOCKER', DOCKER_WORKS],
@@ -466,27 +495,33 @@ function diagnoseMachine(
     const seen = answer?.reason ?? 'it was not asked';
     // A machine that has let the run in may print any words, such as those of its LDAP client.
     const isOfNetwork = (answer?.cause ?? 'E_UNREACHABLE') === 'E_UNREACHABLE';
+    const matches = ({ sign }: UnreachedCause): boolean =>
+      sign instanceof RegExp ? isOfNetwork && sign.test(seen) : sign === answer?.cause;
+
     const { code, cause, advice } =
-      UNREACHED.find(({ sign }) =>
-        sign instanceof RegExp ? isOfNetwork && sign.test(seen) : sign === answer?.cause,
-      ) ?? (isMachineSilent(answer) ? silentMachine(host, fleet) : UNUSABLE_LOGIN);
+      UNREACHED.find(matches) ?? (isMachineSilent(answer) ? silentMachine(host, fleet) : UNUSABLE_LOGIN);
     return { node, code, seen: seen.slice(0, 300), cause, ...asTodo(advice) };
   }
+
   const examined = { host, machine: answer.value, fleet };
-  for (const [code, condition] of HIDING) {
-    const found = evaluateCondition(condition, examined);
+  for (const [code, condition] of CONDITIONS_FOR_INSPECTION) {
+    const result = evaluateCondition(condition, examined);
+    if (result === null || result.code === null) continue;
     // Missing root rights are no obstacle while Docker answers, because most facts about the nodes can still be read.
-    if (found === null || found.code === null || (condition === HAS_ROOT_RIGHTS && answer.value.docker.known)) continue;
+    if (condition === HAS_ROOT_RIGHTS && answer.value.docker.known) continue;
+
     return {
       node,
       code,
       seen: (condition.findFault(examined) || '').slice(0, 300),
       cause: condition.whyItMatters,
-      ...asTodo(adviceOfFix(found)),
+      ...asTodo(adviceOfFix(result)),
     };
   }
+
   const clone = findClone(fleet, host);
   if (clone === undefined) return null;
+
   const problem = cloneProblem(fleet, clone);
   const seen = `its files have the address ${clone.original.address}`;
   return { node, code: 'D_CLONE', seen, cause: problem.message, ...asTodo(problem) };

@@ -12,7 +12,7 @@ export interface Diagnosis {
   readonly seen: string;
   /** The most likely cause, in one sentence. */
   readonly cause: string;
-  /** One sentence: the next thing to do. */
+  /** The next thing to do, in one sentence. */
   readonly todo: string;
   /** `todo` as values. Absent in the records of versions before 0.6.0. */
   readonly ways_out?: Advice['ways_out'];

@@ -32,25 +32,25 @@ export interface NodeEvidence {
 }
 
 export function collectNodeEvidence(
-  v: ClusterView,
+  view: ClusterView,
   node: ClusterNode,
   answers: ReadonlyMap<string, ProbeAnswer>,
 ): NodeEvidence {
   const probeAnswer = answers.get(node.host.address) ?? null;
-  const lines = relevantLogs((probeAnswer?.logs ?? []).filter(log => log.name.startsWith(`${node.service.name}/`))).map(
-    log =>
-      log.name.endsWith('.out')
-        ? linesAfterLastMatch(STARTS, cleanLogLines(log.text))
-        : linesSinceLastSuccessfulStart(cleanLogLines(log.text)),
-  );
+  const ownLogs = (probeAnswer?.logs ?? []).filter(log => log.name.startsWith(`${node.service.name}/`));
+  const linesByLog = relevantLogs(ownLogs).map(({ name, text }) => {
+    const lines = cleanLogLines(text);
+    return name.endsWith('.out') ? linesAfterLastMatch(STARTS, lines) : linesSinceLastSuccessfulStart(lines);
+  });
+
   return {
-    view: v,
+    view,
     node,
     statusRowError: shortenText(node.row?.err_msg ?? '', 300),
     probeAnswer,
-    logSinceLastUp: lines.flat().join('\n'),
-    logOfCurrentWait: lines.flatMap(all => linesAfterLastMatch(WAIT_ENDED, all)).join('\n'),
-    routes: routesOfNode(v, node).map(route => ({
+    logSinceLastUp: linesByLog.flat().join('\n'),
+    logOfCurrentWait: linesByLog.flatMap(lines => linesAfterLastMatch(WAIT_ENDED, lines)).join('\n'),
+    routes: routesOfNode(view, node).map(route => ({
       ...route,
       connectResult:
         answers.get(route.fromAddress)?.connectResultsByTarget[hostPort(route.toAddress, route.port)] ?? 'unknown',
@@ -60,11 +60,11 @@ export function collectNodeEvidence(
 
 /** Returns the facts about an unhealthy node's machine, for checks of that machine; null if it did not answer. */
 export const machineEvidenceOf = ({
-  view: v,
+  view,
   node: { host, machine },
   probeAnswer,
 }: NodeEvidence): MachineCheckInput | null =>
-  machine === null ? null : { host, machine, fleet: v, ...(probeAnswer !== null && { probeAnswer }) };
+  machine === null ? null : { host, machine, fleet: view, ...(probeAnswer !== null && { probeAnswer }) };
 
 /**
  * Matches the log lines that show that a starting node has finished waiting for other nodes. Even a healthy node waits
@@ -88,8 +88,8 @@ const STARROCKS_LINE = /^\S+ \S+ (?:INFO|WARN|ERROR) |^[IWEF]\d{4,8} \d\d:|-entr
  * because the log files then repeat it or are outdated.
  */
 function relevantLogs(logs: ProbeAnswer['logs']): ProbeAnswer['logs'] {
-  const console = logs.filter(log => log.name.endsWith('/container.log') && STARROCKS_LINE.test(log.text));
-  return console.length > 0 ? console : logs.filter(log => !ONLY_WARNINGS.test(log.name));
+  const containerLogs = logs.filter(log => log.name.endsWith('/container.log') && STARROCKS_LINE.test(log.text));
+  return containerLogs.length > 0 ? containerLogs : logs.filter(log => !ONLY_WARNINGS.test(log.name));
 }
 
 /**
@@ -99,9 +99,9 @@ function relevantLogs(logs: ProbeAnswer['logs']): ProbeAnswer['logs'] {
 const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;
 
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
-export const unhealthyNodes = (v: ClusterView): ClusterNode[] =>
-  [...v.frontends, ...v.backends].filter(
-    node => !node.host.maintenance && !seemsToServe(node) && !(v.rows === null && isWellAlone(v, node)),
+export const unhealthyNodes = (view: ClusterView): ClusterNode[] =>
+  [...view.frontends, ...view.backends].filter(
+    node => !node.host.maintenance && !seemsToServe(node) && !(view.rows === null && isWellAlone(view, node)),
   );
 
 /**
@@ -125,6 +125,7 @@ function logsOf(node: Pick<ClusterNode, 'service'>, lines: number): ProbeQuestio
   const { name, kind } = node.service;
   const folder = node.service.folders.find(({ use }) => use === 'log')?.host;
   const files = folder === undefined ? [] : FILES[name === beServiceName('cn') ? 'cn' : kind];
+
   return [
     { kind: 'log', service: name, lineCount: lines },
     ...files.map(
@@ -138,17 +139,17 @@ function logsOf(node: Pick<ClusterNode, 'service'>, lines: number): ProbeQuestio
   ];
 }
 
-const LINES = 300;
-const WANTED_LINES = 2000;
+const LINES_FOR_DIAGNOSIS = 300;
+const LINES_FOR_LOGS_COMMAND = 2000;
 
 /** Returns the probe requests with which the `logs` command fetches the last log lines of a machine's services. */
-export const probesForServiceLogs = (host: CompiledHost, service: ServiceName | null): ProbeQuestion[] =>
+export const probesForServiceLogs = (host: CompiledHost, chosenName: ServiceName | null): ProbeQuestion[] =>
   allServicesOf(host)
-    .filter(one => service === null || one.name === service)
-    .flatMap(one =>
-      'data' in one
-        ? { kind: 'log', service: one.name, lineCount: WANTED_LINES }
-        : logsOf({ service: one }, WANTED_LINES),
+    .filter(service => chosenName === null || service.name === chosenName)
+    .flatMap(service =>
+      'data' in service
+        ? { kind: 'log', service: service.name, lineCount: LINES_FOR_LOGS_COMMAND }
+        : logsOf({ service }, LINES_FOR_LOGS_COMMAND),
     );
 
 /**
@@ -156,40 +157,50 @@ export const probesForServiceLogs = (host: CompiledHost, service: ServiceName | 
  * that needs it.
  */
 export function probesForDiagnosis(desired: ClusterJson, world: World): Map<string, ProbeQuestion[]> {
-  const v = readOnlyView(desired, world);
-  const sick = unhealthyNodes(v);
-  const routesOfSick = sick.flatMap(node => routesOfNode(v, node));
-  const asked = desired.hosts.map((host): [string, ProbeQuestion[]] => {
+  const view = readOnlyView(desired, world);
+  const unhealthy = unhealthyNodes(view);
+  const routesOfUnhealthy = unhealthy.flatMap(node => routesOfNode(view, node));
+
+  const questionsByHost = desired.hosts.map((host): [string, ProbeQuestion[]] => {
     const { address, deploy_dir } = host;
-    const here = sick.filter(node => node.host.address === address);
-    const routes = [...routesOfSick.filter(one => one.fromAddress === address), ...routesFrom(v, host, 'nodes')];
+    const ownNodes = unhealthy.filter(node => node.host.address === address);
+    const routes = [
+      ...routesOfUnhealthy.filter(route => route.fromAddress === address),
+      ...routesFrom(view, host, 'nodes'),
+    ];
     const questions: ProbeQuestion[] = [
-      ...(here.length === 0 ? [] : [{ kind: 'machine', address, deployFolder: deploy_dir } as const]),
-      ...here.flatMap(node => [{ kind: 'container', service: node.service.name } as const, ...logsOf(node, LINES)]),
+      ...(ownNodes.length === 0 ? [] : [{ kind: 'machine', address, deployFolder: deploy_dir } as const]),
+      ...ownNodes.flatMap(node => [
+        { kind: 'container', service: node.service.name } as const,
+        ...logsOf(node, LINES_FOR_DIAGNOSIS),
+      ]),
       ...routeQuestions(routes),
     ];
     return [address, questions];
   });
-  return new Map(asked.filter(([, questions]) => questions.length > 0));
+
+  return new Map(questionsByHost.filter(([, questions]) => questions.length > 0));
 }
 
 /** Returns the connections between this node and one FE without which the node cannot come up. */
-function routesOfNode(v: ClusterView, node: ClusterNode): Route[] {
-  const here = node.host.address;
-  const others = v.frontends.filter(other => other.host.address !== here && other.machine !== null);
+function routesOfNode(view: ClusterView, node: ClusterNode): Route[] {
+  const ownAddress = node.host.address;
+  const others = view.frontends.filter(frontend => frontend.host.address !== ownAddress && frontend.machine !== null);
   // Prefer the leader, because the node needs that FE most.
   const [peer] = others.toSorted(
-    (a, b) => Number(b.host.address === v.rows?.leader) - Number(a.host.address === v.rows?.leader),
+    (a, b) => Number(b.host.address === view.rows?.leader) - Number(a.host.address === view.rows?.leader),
   );
   if (peer === undefined) return [];
-  const between = (from: ClusterNode, to: ClusterNode): Route[] => {
-    const callers = listening(v, from).map(({ kind }) => kind);
-    return neededPorts(v.desired, callers, listening(v, to))
+
+  const routesBetween = (from: ClusterNode, to: ClusterNode): Route[] => {
+    const callers = asListeningNodes(view, from).map(({ kind }) => kind);
+    return neededPorts(view.desired, callers, asListeningNodes(view, to))
       .filter(({ isVital }) => isVital)
       .map(port => ({ ...port, fromAddress: from.host.address, toAddress: to.host.address }));
   };
-  return [...between(node, peer), ...between(peer, node)];
+
+  return [...routesBetween(node, peer), ...routesBetween(peer, node)];
 }
 
-const listening = ({ desired }: ClusterView, { service }: ClusterNode): ListeningNode[] =>
+const asListeningNodes = ({ desired }: ClusterView, { service }: ClusterNode): ListeningNode[] =>
   listeningNodesOf(desired, service.kind === 'fe' ? { fe: service, be: [] } : { fe: null, be: [service] });

@@ -7,10 +7,13 @@ import {
   sshHostName,
 } from '../remote/ssh/known-hosts.ts';
 
-/** Reads a known_hosts file for the machines of a cluster. @throws DeployError E_KNOWN_HOSTS with the line */
+/**
+ * Reads a known_hosts file for the machines of a cluster.
+ * @throws DeployError E_KNOWN_HOSTS with the line
+ */
 export function parseClusterKnownHosts(cluster: ClusterJson, text: string): KnownHosts {
   const known = parseKnownHosts(text);
-  indexHashedHosts(known, unpinned(cluster));
+  indexHashedHosts(known, unpinnedServers(cluster));
   return known;
 }
 
@@ -27,9 +30,9 @@ export const knownHostsName = ({ host, port }: SshServer): string => sshHostName
 
 /** Returns the machines and bastions whose key is neither in cluster.yaml nor in known_hosts. */
 export function serversWithUnknownHostKey(cluster: ClusterJson, known: KnownHosts): SshServer[] {
-  const places = unpinned(cluster);
-  indexHashedHosts(known, places);
-  return places.filter(({ host, port }) => knownKeysOf(known, host, port).keys.length === 0);
+  const servers = unpinnedServers(cluster);
+  indexHashedHosts(known, servers);
+  return servers.filter(({ host, port }) => knownKeysOf(known, host, port).keys.length === 0);
 }
 
 /** Returns the names in known_hosts of the machines and bastions that have no key. */
@@ -37,19 +40,19 @@ export const untrustedHostNames = (cluster: ClusterJson, known: KnownHosts): str
   serversWithUnknownHostKey(cluster, known).map(knownHostsName);
 
 /** Returns the machines and bastions that have no `host_key` in cluster.yaml, without duplicates. */
-function unpinned({ hosts }: ClusterJson): SshServer[] {
-  const all = hosts
-    .filter(({ maintenance }) => !maintenance)
-    .flatMap((host): (SshServer & { host_key: string | null })[] => {
-      const { bastion } = host.ssh;
-      return bastion === null
-        ? [{ ...host.ssh, hostBehindBastion: null }]
-        : [
-            { ...host.ssh, hostBehindBastion: host },
-            { ...bastion, hostBehindBastion: null },
-          ];
-    });
+function unpinnedServers({ hosts }: ClusterJson): SshServer[] {
+  const servers = hosts.filter(({ maintenance }) => !maintenance).flatMap(serversOnWayTo);
+  const unpinned = servers.filter(({ host_key }) => host_key === null);
+  return [...new Map(unpinned.map(server => [knownHostsName(server), server])).values()];
+}
+
+/** Returns the machine's own SSH server, and that of its bastion if it has one. */
+function serversOnWayTo(host: CompiledHost): (SshServer & { host_key: string | null })[] {
+  const { bastion } = host.ssh;
+  if (bastion === null) return [{ ...host.ssh, hostBehindBastion: null }];
+
   return [
-    ...new Map(all.filter(({ host_key }) => host_key === null).map(place => [knownHostsName(place), place])).values(),
+    { ...host.ssh, hostBehindBastion: host },
+    { ...bastion, hostBehindBastion: null },
   ];
 }

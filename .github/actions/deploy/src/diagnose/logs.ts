@@ -1,7 +1,7 @@
 import { shortenText } from '../base/safe-text/visible.ts';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-const colours = /\u001b\[[0-9;?]*[ -/]*[@-~]/g;
+const COLOUR_CODES = /\u001b\[[0-9;?]*[ -/]*[@-~]/g;
 
 /**
  * Matches the lines of XML that an FE prints at every start: its log4j configuration. These 100 or so lines name every
@@ -13,18 +13,21 @@ const XML = /^\s*<.*>\s*$|^=+$/;
 export const cleanLogLines = (text: string): string[] =>
   withoutRefusedLoads(
     text
-      .replace(colours, '')
+      .replace(COLOUR_CODES, '')
       .split('\n')
       .map(line => line.trimEnd())
       .filter(line => line !== '' && !XML.test(line)),
   );
+
+const indexesWhere = (lines: readonly string[], matches: (line: string, index: number) => boolean): number[] =>
+  lines.flatMap((line, index) => (matches(line, index) ? [index] : []));
 
 /** `recover` makes an FE refuse all loads, also StarRocks' own. Each logs stack traces, which explain no trouble. */
 const REFUSED_LOAD = /disable_load_job is set to true/;
 
 /** An entry of an FE's log ends with its last stack frame. What follows without a log level is the JVM's own output. */
 function withoutRefusedLoads(lines: readonly string[]): string[] {
-  const starts = lines.flatMap((line, at) => (at === 0 || LEVELLED.test(line) || BEGINS.test(line) ? [at] : []));
+  const starts = indexesWhere(lines, (line, index) => index === 0 || LEVELLED.test(line) || BEGINS.test(line));
   return starts.flatMap((from, index) => {
     const entry = lines.slice(from, starts[index + 1]);
     if (!entry.some(line => REFUSED_LOAD.test(line))) return entry;
@@ -47,7 +50,7 @@ export const linesSinceLastSuccessfulStart = (lines: readonly string[]): string[
 
 /** Returns the last line that matches, short enough for a table. */
 export function lastMatchingLine(text: string, sign: RegExp): string | null {
-  const line = text.split('\n').findLast(one => sign.test(one));
+  const line = text.split('\n').findLast(candidate => sign.test(candidate));
   return line === undefined ? null : line.trim().slice(0, 300);
 }
 
@@ -57,12 +60,12 @@ const STAMP = /\b[IWEF]\d{4,8} [\d:.]+ +(?:\d+ )?\S+:\d+\] |\b\d{4}-\d\d-\d\d \S
 /** Removes time, thread and source location from a log line, because they would fill most of a narrow report. */
 export const withoutLogPrefix = (line: string): string => line.replace(STAMP, '');
 
-const LINES = 30;
-const WIDTH = 400;
+const MAX_EXCERPT_LINES = 30;
+const MAX_LINE_LENGTH = 400;
 /** How many final lines of a failed start a log excerpt keeps. They show how the process ended. */
-const END = 5;
+const FINAL_LINES = 5;
 /** How many frames of each stack trace a log excerpt keeps. */
-const FRAMES = 2;
+const FRAMES_PER_TRACE = 2;
 
 /** Matches the log lines with which a start of an FE or a BE begins. */
 const BEGINS = /-entrypoint: |StarRocks FE starting, version|^start time: |^using java version |^\s*-[DX]/;
@@ -103,7 +106,7 @@ const LAUNCH = /-entrypoint: (?:founding|joining|starting) /;
 
 /** Returns the lines of the last two starts: the newest may only just have begun, and older ones explain nothing. */
 function lastTwoStarts(lines: readonly string[]): string[] {
-  const launches = lines.flatMap((line, at) => (LAUNCH.test(line) ? [at] : []));
+  const launches = indexesWhere(lines, line => LAUNCH.test(line));
   return lines.slice(launches.at(-2) ?? 0);
 }
 
@@ -111,10 +114,12 @@ function lastTwoStarts(lines: readonly string[]): string[] {
  * Splits a log into the node's start attempts, and returns the lines of the last attempt that logged an error. If none
  * did, returns the last attempt in which StarRocks itself wrote something, because the newest may only just have begun.
  */
-function lastTrouble(text: string): string[] {
+function lastTroubledStart(text: string): string[] {
   const lines = lastTwoStarts(linesSinceLastSuccessfulStart(cleanLogLines(text)));
-  const begins = lines.flatMap((line, at) => (BEGINS.test(line) && !BEGINS.test(lines[at - 1] ?? '') ? [at] : []));
-  const starts = [...new Set([0, ...begins])].map((from, at, all) => lines.slice(from, all[at + 1]));
+  const firstLines = indexesWhere(lines, (line, index) => BEGINS.test(line) && !BEGINS.test(lines[index - 1] ?? ''));
+  const bounds = [...new Set([0, ...firstLines])];
+  const starts = bounds.map((from, index) => lines.slice(from, bounds[index + 1]));
+
   const failed = starts.findLast(start => start.some(isErrorLine));
   return failed ?? starts.findLast(start => start.some(line => !BEGINS.test(line))) ?? starts.at(-1) ?? [];
 }
@@ -130,25 +135,32 @@ export const withoutNumbers = (line: string): string => line.replace(/\d+/g, '')
  * @returns at most 30 lines of about 400 characters, oldest first
  */
 export function logExcerpt(text: string): string[] {
-  const lines = lastTrouble(text);
-  const errors = lines.flatMap((line, at) => (isErrorLine(line) ? [at] : []));
+  const lines = lastTroubledStart(text);
+  const errors = indexesWhere(lines, isErrorLine);
+
   // Keep the first of the lines that say the same.
-  const distinct = new Map(errors.toReversed().map(at => [withoutNumbers(lines[at] ?? ''), at]));
-  const end = lines.flatMap((line, at) => (FRAME.test(line) ? [] : [at])).slice(errors.length > 0 ? -END : -LINES);
-  const kept = new Set(
-    [...end, ...[...distinct.values()].toReversed().flatMap(at => [at, ...framesAfter(lines, at)])].slice(0, LINES),
-  );
-  return [...kept].sort((a, b) => a - b).map(at => shortenText(lines[at] ?? '', WIDTH));
+  const firstByText = new Map(errors.toReversed().map(index => [withoutNumbers(lines[index] ?? ''), index]));
+  const errorsWithFrames = [...firstByText.values()]
+    .toReversed()
+    .flatMap(index => [index, ...framesAfter(lines, index)]);
+
+  const endLength = errors.length > 0 ? FINAL_LINES : MAX_EXCERPT_LINES;
+  const end = indexesWhere(lines, line => !FRAME.test(line)).slice(-endLength);
+
+  const kept = new Set([...end, ...errorsWithFrames].slice(0, MAX_EXCERPT_LINES));
+  return [...kept].sort((a, b) => a - b).map(index => shortenText(lines[index] ?? '', MAX_LINE_LENGTH));
 }
 
-const framesAfter = (lines: readonly string[], at: number): number[] =>
-  Array.from({ length: FRAMES }, (_, index) => at + 1 + index).filter(index => FRAME.test(lines[index] ?? ''));
+function framesAfter(lines: readonly string[], errorIndex: number): number[] {
+  const following = Array.from({ length: FRAMES_PER_TRACE }, (_, offset) => errorIndex + 1 + offset);
+  return following.filter(index => FRAME.test(lines[index] ?? ''));
+}
 
 /** In the details of a problem, the line before a node's log excerpt ends with this text. */
 export const LOG_EXCERPT_MARKER = '; from its log:';
 
 /** Number of last lines to show of a log that has no error. */
-const GIST = 3;
+const LINES_WITHOUT_ERROR = 3;
 
 /**
  * Shortens the detail lines of an error for a report with little room. If they hold log excerpts, keeps only that of
@@ -157,15 +169,16 @@ const GIST = 3;
 export function shortenProblemDetail(detail: readonly string[]): readonly string[] {
   const [lead, ...rest] = detail;
   if (lead?.endsWith(LOG_EXCERPT_MARKER) !== true) return detail;
-  const next = rest.findIndex(line => line.endsWith(LOG_EXCERPT_MARKER));
-  const lines = (next < 0 ? rest : rest.slice(0, next)).filter(line => !FRAME.test(line));
-  const error = lines.findIndex(isErrorLine);
-  return [lead, ...lines.slice(error < 0 ? -GIST : error)];
+
+  const nextExcerpt = rest.findIndex(line => line.endsWith(LOG_EXCERPT_MARKER));
+  const lines = (nextExcerpt < 0 ? rest : rest.slice(0, nextExcerpt)).filter(line => !FRAME.test(line));
+  const firstError = lines.findIndex(isErrorLine);
+  return [lead, ...lines.slice(firstError < 0 ? -LINES_WITHOUT_ERROR : firstError)];
 }
 
 /** Returns the first error of the last start that failed; null if there is none. */
 export function firstLogError(text: string): string | null {
-  const line = lastTrouble(text).find(isErrorLine);
+  const line = lastTroubledStart(text).find(isErrorLine);
   return line === undefined ? null : line.trim().slice(0, 300);
 }
 
@@ -186,7 +199,7 @@ const NORMAL_END =
  * before.
  */
 export function exitMayBeTransient(text: string): boolean {
-  const lines = lastTrouble(text);
+  const lines = lastTroubledStart(text);
   const last = lines.findLastIndex(line => (SEVERE.test(line) || ENTRYPOINT.test(line)) && isErrorLine(line));
   return last >= 0 && lines.slice(last).some(line => NORMAL_END.test(line));
 }

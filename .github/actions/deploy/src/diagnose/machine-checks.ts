@@ -47,7 +47,7 @@ export const adviceFix = (todo: string): CheckFix => ({ todo, command: '' });
 
 /** Returns one question for each of these ports, although several services of a machine may need it. */
 export const routeQuestions = (targets: readonly RouteTarget[]): ProbeQuestion[] => {
-  const byTarget = new Map(targets.map(one => [hostPort(one.toAddress, one.port), one]));
+  const byTarget = new Map(targets.map(target => [hostPort(target.toAddress, target.port), target]));
   return [...byTarget.values()].map(({ toAddress, port }) => ({ kind: 'tcp', address: toAddress, port }));
 };
 
@@ -85,31 +85,32 @@ export const checkAsJson = ({ host, check, level, seen, fix: { todo, command } }
 
 /** Checks one machine against every requirement in `MACHINE_CONDITIONS`, in a fixed order. */
 export function evaluateAllMachineConditions(examined: MachineCheckInput): ConditionResult[] {
-  const all = MACHINE_CONDITIONS.flatMap(condition => evaluateCondition(condition, examined) ?? []);
+  const results = MACHINE_CONDITIONS.flatMap(condition => evaluateCondition(condition, examined) ?? []);
+
   // If the machine belongs to another cluster or the user lacks root rights, report only that: it explains all other
   // failures.
-  const first = all.find(
+  const explainsAll = results.find(
     ({ name, level }) => level === 'fail' && (name === NOT_IN_OTHER_CLUSTER.name || name === HAS_ROOT_RIGHTS.name),
   );
-  return first === undefined ? all : [first];
+  return explainsAll === undefined ? results : [explainsAll];
 }
 
-export const toMachineCheck = (host: string, one: ConditionResult): MachineCheck => ({
+export const toMachineCheck = (host: string, result: ConditionResult): MachineCheck => ({
   host,
-  check: one.name,
-  level: one.level,
-  seen: one.says || one.level,
-  fix: { todo: one.todo, command: one.command },
+  check: result.name,
+  level: result.level,
+  seen: result.says || result.level,
+  fix: { todo: result.todo, command: result.command },
 });
 
 /** Runs all checks for one machine. */
 export const runMachineChecks = (examined: MachineCheckInput): MachineCheck[] =>
-  evaluateAllMachineConditions(examined).map(one => toMachineCheck(examined.host.address, one));
+  evaluateAllMachineConditions(examined).map(result => toMachineCheck(examined.host.address, result));
 
 export interface PreflightResult {
   /** Problems that stop a deploy before it begins. */
   readonly problems: readonly Problem[];
-  /** One sentence for each risk that costs time now or may cost data later. */
+  /** A sentence for each risk that costs time now or may cost data later. */
   readonly warnings: readonly string[];
 }
 
@@ -120,7 +121,7 @@ interface CompiledCluster {
   readonly filesByHost: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
 }
 
-function reached(desired: ClusterJson, { hosts }: World): MachineCheckInput[] {
+function reachedMachineInputs(desired: ClusterJson, { hosts }: World): MachineCheckInput[] {
   const fleet = { desired, machines: reachedMachines(hosts) };
   return desired.hosts.flatMap(host => {
     const machine = fleet.machines.get(host.address);
@@ -143,34 +144,51 @@ export function probesForPreflightChecks(
   world: World,
   waves: readonly Pick<ParallelStepWave, 'steps'>[],
 ): Map<string, ProbeQuestion[]> {
-  const actions = new Map<string, Set<StepAction>>();
+  const actionsByHost = new Map<string, Set<StepAction>>();
   for (const { host, action } of waves.flatMap(wave => wave.steps))
-    if (host !== null) actions.set(host, (actions.get(host) ?? new Set()).add(action));
-  const all = reached(desired, world);
+    if (host !== null) actionsByHost.set(host, (actionsByHost.get(host) ?? new Set()).add(action));
+
+  const reached = reachedMachineInputs(desired, world);
+  const isFirstDeploy = ({ host, machine }: MachineCheckInput): boolean =>
+    actionsByHost.has(host.address) && isBare(machine);
+  const getsNewNode = (input: MachineCheckInput): boolean =>
+    actionsByHost.get(input.host.address)?.has('add') === true || isFirstDeploy(input);
+  const joining = new Set(reached.filter(getsNewNode).map(({ host }) => host.address));
+
   const names = hostNamesToResolve(desired);
-  const grows = all.some(({ host, machine }) => !hasNoNodes(host) && actions.has(host.address) && isBare(machine));
-  const ofNames = names.hostNames === undefined || actions.size === 0 ? null : grows ? 'start' : 'change';
-  const joining = new Set(
-    all.flatMap(({ host: { address }, machine }) =>
-      actions.get(address)?.has('add') || (actions.has(address) && isBare(machine)) ? address : [],
-    ),
-  );
-  const asked = all.map(({ host, machine, fleet }): [string, ProbeQuestion[]] => {
+  const resolvesNames = names.hostNames !== undefined && actionsByHost.size > 0;
+  const grows = reached.some(input => !hasNoNodes(input.host) && isFirstDeploy(input));
+  const taskForNames = grows ? 'start' : 'change';
+
+  const questionsByHost = reached.map((input): [string, ProbeQuestion[]] => {
+    const { host } = input;
     const { address } = host;
-    const facts = (beforeTask: DeployTaskOnMachine | null): ProbeQuestion[] =>
+    const actions = actionsByHost.get(address);
+    const ownTask = actions === undefined || hasNoNodes(host) ? null : taskWithPull(actions, input);
+
+    const beforeTask = ownTask ?? (resolvesNames ? taskForNames : null);
+    const facts: ProbeQuestion[] =
       beforeTask === null ? [] : [{ kind: 'machine', address, ...foldersToExamine(host), beforeTask, ...names }];
-    const steps = actions.get(address);
-    const task = steps === undefined || hasNoNodes(host) ? null : taskOf(steps, machine);
-    const before = task === 'start' && lacksNodeImage({ host, machine }) ? 'pull' : task;
-    const triesAll = before !== null || joining.has(address);
-    const routes = triesAll || joining.size > 0 ? routesFrom(fleet, host, 'nodes') : [];
+
+    const triesAllRoutes = ownTask !== null || joining.has(address);
+    const routes = triesAllRoutes || joining.size > 0 ? routesFrom(input.fleet, host, 'nodes') : [];
     const targets = [
-      ...routes.filter(({ toAddress }) => triesAll || joining.has(toAddress)),
-      ...(steps === undefined ? [] : targetsOfProxiesAndMonitoring(fleet, host)),
+      ...routes.filter(({ toAddress }) => triesAllRoutes || joining.has(toAddress)),
+      ...(actions === undefined ? [] : targetsOfProxiesAndMonitoring(input.fleet, host)),
     ];
-    return [address, [...facts(before ?? ofNames), ...routeQuestions(targets)]];
+    return [address, [...facts, ...routeQuestions(targets)]];
   });
-  return new Map(asked.filter(([, questions]) => questions.length > 0));
+
+  return new Map(questionsByHost.filter(([, questions]) => questions.length > 0));
+}
+
+/** Like `taskOf`, but a start that needs a new image is a `pull`. */
+function taskWithPull(
+  actions: ReadonlySet<StepAction>,
+  { host, machine }: MachineCheckInput,
+): DeployTaskOnMachine | null {
+  const task = taskOf(actions, machine);
+  return task === 'start' && lacksNodeImage({ host, machine }) ? 'pull' : task;
 }
 
 const isBare = ({ containers }: ObservedMachine): boolean => containers.length === 0;
@@ -195,22 +213,25 @@ export function evaluatePreflight(
   world: World,
   answers: ReadonlyMap<string, ProbeAnswer>,
 ): PreflightResult {
-  const needed = MACHINE_CONDITIONS.filter(({ checkedBefore }) => checkedBefore !== null);
-  const asked = new Set(needed.filter(({ factCommands }) => factCommands !== null).map(({ name }) => name));
-  const all = reached(desired, world).flatMap(one => {
-    const { address } = one.host;
+  const conditions = MACHINE_CONDITIONS.filter(({ checkedBefore }) => checkedBefore !== null);
+  const probedNames = new Set(conditions.filter(({ factCommands }) => factCommands !== null).map(({ name }) => name));
+
+  const outcomes = reachedMachineInputs(desired, world).flatMap(input => {
+    const { address } = input.host;
     const probeAnswer = answers.get(address);
     if (probeAnswer === undefined) return [];
-    const examined = { ...one, probeAnswer, files: filesByHost.get(address) ?? new Map() };
-    const found = needed.flatMap(condition => evaluateCondition(condition, examined) ?? []);
+
+    const examined = { ...input, probeAnswer, files: filesByHost.get(address) ?? new Map() };
+    const results = conditions.flatMap(condition => evaluateCondition(condition, examined) ?? []);
     const problems = blockingConditionProblems(
       address,
-      found.filter(({ name }) => asked.has(name)),
+      results.filter(({ name }) => probedNames.has(name)),
     );
-    return { problems, risks: found.filter(({ level }) => level === 'warn') };
+    return { problems, risks: results.filter(({ level }) => level === 'warn') };
   });
+
   return {
-    problems: all.flatMap(({ problems }) => problems),
-    warnings: all.flatMap(({ risks }) => risks.map(one => `${one.says} ${formatFixAdvice(one)}`)),
+    problems: outcomes.flatMap(({ problems }) => problems),
+    warnings: outcomes.flatMap(({ risks }) => risks.map(risk => `${risk.says} ${formatFixAdvice(risk)}`)),
   };
 }

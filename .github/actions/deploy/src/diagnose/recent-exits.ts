@@ -15,8 +15,8 @@ const LOG_WINDOW_MS = 180_000;
 const startedAtMs = ({ container }: ClusterNode): number => Date.parse(container?.started_at ?? '');
 
 /** Returns the running nodes whose process has exited in the last day. A start by a person or a deploy resets Docker's count. */
-export const recentlyExitedNodes = (v: ClusterView, now: Date): ClusterNode[] =>
-  [...v.frontends, ...v.backends].filter(
+export const recentlyExitedNodes = (view: ClusterView, now: Date): ClusterNode[] =>
+  [...view.frontends, ...view.backends].filter(
     node =>
       isContainerRunning(node) &&
       (node.container?.restarts ?? 0) > 0 &&
@@ -34,21 +34,29 @@ export function probesForExits(nodes: readonly ClusterNode[]): Map<string, Probe
   return new Map(nodes.map(({ host }) => [host.address, nodes.filter(node => node.host === host).map(probeOf)]));
 }
 
-/** Returns a warning that names the exit and its cause. @param answers to `probesForExits` */
-export function describeExit(v: ClusterView, node: ClusterNode, answers: ReadonlyMap<string, ProbeAnswer>): string {
+/**
+ * Returns a warning that names the exit and its cause.
+ * @param answers to `probesForExits`
+ */
+export function describeExit(view: ClusterView, node: ClusterNode, answers: ReadonlyMap<string, ProbeAnswer>): string {
   const time = new Date(startedAtMs(node)).toISOString().slice(0, 16).replace('T', ' ');
-  const exit = `${node.key} exited, and Docker restarted it at ${time} UTC (${plural(node.container?.restarts ?? 0, 'restart')} in all).`;
+  const restarts = plural(node.container?.restarts ?? 0, 'restart');
+  const exit = `${node.key} exited, and Docker restarted it at ${time} UTC (${restarts} in all).`;
+
   const kill = node.machine?.recent_exits?.[node.service.name]?.kernel_line ?? null;
   if (kill !== null) return `${exit} The kernel killed it: "${kill}". ${LACK_OF_MEMORY.hint}`;
-  const evidence = collectNodeEvidence(v, node, answers);
+
+  const evidence = collectNodeEvidence(view, node, answers);
   const log = evidence.logSinceLastUp;
   for (const { symptom, cause, advice } of KNOWN_CAUSES) {
     const seen = symptom(evidence);
     // Other signs than lines of that log are about the process that runs now.
     if (seen === null || !log.includes(seen)) continue;
+
     const { hint } = typeof advice === 'function' ? advice(evidence) : advice;
     return `${exit} It had logged "${withoutLogPrefix(seen)}". ${cause} ${hint}`;
   }
+
   const error = lastLogError(log);
   const quote = error === null ? '' : ` Its last error was "${withoutLogPrefix(error)}".`;
   return `${exit}${quote} Look at \`docker logs --until ${node.container?.started_at} ${node.service.name}\` on that machine, and at \`dmesg\` for a lack of memory.`;

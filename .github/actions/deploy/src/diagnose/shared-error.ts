@@ -47,7 +47,7 @@ function haveOneCause({ frontends }: ClusterView, failures: readonly FailedFront
   const errors = new Set(failures.map(({ diagnosis }) => withoutNumbers(withoutLogPrefix(diagnosis.seen))));
   if (codes.size > 1 || codes.has('D_DROPPED')) return false;
 
-  // One failure has several lines, and the log of each FE may end at another one.
+  // A single failure logs several lines, and the log of each FE may end at a different line.
   if (codes.has('D_META_UNREADABLE')) return true;
 
   return errors.size === 1 && failures.length > 1 && failures.length === frontends.length;

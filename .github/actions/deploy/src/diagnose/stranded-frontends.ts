@@ -8,11 +8,11 @@ const SEEMS_DAMAGED: ReadonlySet<Diagnosis['code']> = new Set(['D_META_UNREADABL
 /** Puts first the FEs whose release cannot load the metadata, also those that still run. */
 export function withStrandedFrontends(view: ClusterView, diagnoses: readonly Diagnosis[]): Diagnosis[] {
   const stranded = view.frontends.flatMap((node): Diagnosis[] => {
-    const found = findStrandedFrontend(view, node);
-    if (found === null) return [];
+    const finding = findStrandedFrontend(view, node);
+    if (finding === null) return [];
 
     const cause = 'An upgrade has gone too far for this release, but the metadata is whole.';
-    return [{ node: node.key, code: 'D_NEWER_META', seen: found.message, cause, ...asTodo(found.advice) }];
+    return [{ node: node.key, code: 'D_NEWER_META', seen: finding.message, cause, ...asTodo(finding.advice) }];
   });
   if (stranded.length === 0) return [...diagnoses];
 

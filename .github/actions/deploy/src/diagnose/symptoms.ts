@@ -85,16 +85,18 @@ export const failedConditionSymptom =
   };
 
 /** A disk with fewer free bytes than this may be the reason why a node is down. */
-const FULL = 1e9;
+const MIN_FREE_BYTES = 1e9;
 
 export function fullStorageDiskSymptom(evidence: NodeEvidence): string | null {
   const folders = evidence.node.service.folders.flatMap(({ use, host }) => (use === 'storage' ? host : []));
-  return failedConditionSymptom({ findFault: examined => describeSmallDisk(examined, folders, FULL) })(evidence);
+  return failedConditionSymptom({ findFault: examined => describeSmallDisk(examined, folders, MIN_FREE_BYTES) })(
+    evidence,
+  );
 }
 
 export function fullDockerDiskSymptom(evidence: NodeEvidence): string | null {
   const space = parseDockerSpace(machineProbeValue(evidence, 'docker_space'));
-  if (space === null || space.freeBytes >= FULL) return null;
+  if (space === null || space.freeBytes >= MIN_FREE_BYTES) return null;
   return `${formatGigabytes(space.freeBytes)} free on the disk of Docker's own folder ${space.folder}`;
 }
 
@@ -108,6 +110,7 @@ export function outOfMemorySymptom(evidence: NodeEvidence): string | null {
     // The exit code is 0 once Docker has started the container again.
     return code ? `the container exited with ${code}, OOMKilled` : 'Docker says OOMKilled';
   }
+
   const last = machineProbeValue(evidence, 'last_oom_kill');
   return code === 137 && KILLED[evidence.node.service.kind].test(last)
     ? `the container exited with 137, and the kernel log says: ${last}`
@@ -144,11 +147,13 @@ export const illegalInstructionSymptom: Symptom = evidence =>
     : lastMatchingLine(evidence.logSinceLastUp, /SIGILL|Illegal instruction|CPU flags check failed/);
 
 export function portInUseSymptom({ node }: NodeEvidence): string | null {
+  const isOwnPort = (port: number): boolean => Object.values(openedPorts(node.service)).includes(port);
   const strangers = node.machine?.listeners.filter(
-    one => one.service !== node.service.name && Object.values(openedPorts(node.service)).includes(one.port),
+    ({ service, port }) => service !== node.service.name && isOwnPort(port),
   );
+
   // Prefer a listener whose process is known. The owner is `?` while a process is exiting.
-  const stranger = strangers?.find(one => one.owner_process !== '?') ?? strangers?.[0];
+  const stranger = strangers?.find(listener => listener.owner_process !== '?') ?? strangers?.[0];
   return stranger === undefined
     ? null
     : `port ${stranger.port} is held by ${stranger.service ?? stranger.owner_process}`;
@@ -165,11 +170,13 @@ export function crashLoopSymptom(evidence: NodeEvidence): string | null {
   const state = containerStateOf(evidence);
   const status = state?.status ?? node.container?.state;
   const restarts = state?.restarts ?? node.container?.restarts ?? 0;
-  const age = Number(machineProbeValue(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
+
+  const ageSeconds = Number(machineProbeValue(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
   // If the machine's time is unknown, take a recorded exit code as the sign that the process has just restarted.
-  const isYoung = Number.isNaN(age) ? node.container?.exit !== undefined : age < YOUNG_SECONDS;
-  const young = status === 'running' && restarts >= MANY_RESTARTS && isYoung;
-  if (status !== 'restarting' && !young) return null;
+  const isYoung = Number.isNaN(ageSeconds) ? node.container?.exit !== undefined : ageSeconds < YOUNG_SECONDS;
+  const isBetweenCrashes = status === 'running' && restarts >= MANY_RESTARTS && isYoung;
+  if (status !== 'restarting' && !isBetweenCrashes) return null;
+
   const code = status === 'restarting' && state !== undefined ? `, exit code ${state.exit_code}` : '';
   const error = firstLogError(evidence.logSinceLastUp);
   return `${restarts} restarts${code}${error === null ? '' : `: ${error}`}`;
@@ -184,17 +191,19 @@ export const isInPersistentCrashLoop = (evidence: NodeEvidence): boolean =>
 
 /** Returns the cluster ids on the node's disk and in SHOW FRONTENDS; null if they agree or one is unknown. */
 function clusterIds({
-  view: v,
+  view,
   node,
 }: NodeEvidence): { readonly idOnDisk: string; readonly idInStatusRows: string } | null {
-  const rows = v.rows?.frontends[0]?.cluster_id;
+  const idInStatusRows = view.rows?.frontends[0]?.cluster_id;
   const data = node.service.kind === 'fe' ? node.machine?.fe : node.machine?.be[node.service.name];
-  const disk = data?.cluster_id ?? null;
-  return rows === undefined || disk === null || disk === rows ? null : { idOnDisk: disk, idInStatusRows: rows };
+  const idOnDisk = data?.cluster_id ?? null;
+
+  const differ = idInStatusRows !== undefined && idOnDisk !== null && idOnDisk !== idInStatusRows;
+  return differ ? { idOnDisk, idInStatusRows } : null;
 }
 
-const frontendsOf = ({ view: v }: NodeEvidence, id: string): number =>
-  v.frontends.filter(({ machine }) => machine?.fe.cluster_id === id).length;
+const countFrontendsWithId = ({ view }: NodeEvidence, id: string): number =>
+  view.frontends.filter(({ machine }) => machine?.fe.cluster_id === id).length;
 
 /**
  * Detects that SHOW FRONTENDS was answered by an FE that has accidentally founded a separate cluster: more FEs store
@@ -204,10 +213,12 @@ const frontendsOf = ({ view: v }: NodeEvidence, id: string): number =>
 export function answerFromOtherClusterSymptom(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
   if (ids === null) return null;
-  const [ours, theirs] = [frontendsOf(evidence, ids.idOnDisk), frontendsOf(evidence, ids.idInStatusRows)];
-  return ours > theirs
-    ? `${evidence.view.rows?.answering_fe} shows the cluster ${ids.idInStatusRows}, and ${ours} of ${evidence.view.frontends.length} FEs carry ${ids.idOnDisk}`
-    : null;
+
+  const withOwnId = countFrontendsWithId(evidence, ids.idOnDisk);
+  if (withOwnId <= countFrontendsWithId(evidence, ids.idInStatusRows)) return null;
+
+  const { rows, frontends } = evidence.view;
+  return `${rows?.answering_fe} shows the cluster ${ids.idInStatusRows}, and ${withOwnId} of ${frontends.length} FEs carry ${ids.idOnDisk}`;
 }
 
 /**
@@ -225,47 +236,48 @@ export function clusterIdMismatchSymptom(evidence: NodeEvidence): string | null 
 export function addressMismatchSymptom({ node, logSinceLastUp }: NodeEvidence): string | null {
   const line = lastMatchingLine(logSinceLastUp, /Use IP init local addr, IP: /);
   const [, logged] = /IP: \S*\/(\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)/.exec(line ?? '') ?? [];
-  const taken = shortIpv6(logged ?? '') ?? logged;
-  return line === null ||
-    taken === undefined ||
-    taken === node.host.address ||
-    isHostNameRatherThanIp(node.host.address)
-    ? null
-    : line;
+  const chosenAddress = shortIpv6(logged ?? '') ?? logged;
+  if (chosenAddress === undefined || isHostNameRatherThanIp(node.host.address)) return null;
+
+  return chosenAddress === node.host.address ? null : line;
 }
 
-export function lostQuorumSymptom({ view: v }: NodeEvidence): string | null {
-  const { voters, needed } = quorumOf(v);
-  if (v.rows !== null || voters.length === 0) return null;
-  const awake = voters.filter(({ node }) => node !== null && isContainerRunning(node)).length;
-  return awake < needed ? `${awake} of ${voters.length} followers run, and ${needed} are needed` : null;
+export function lostQuorumSymptom({ view }: NodeEvidence): string | null {
+  const { voters, needed } = quorumOf(view);
+  if (view.rows !== null || voters.length === 0) return null;
+
+  const running = voters.filter(({ node }) => node !== null && isContainerRunning(node)).length;
+  return running < needed ? `${running} of ${voters.length} followers run, and ${needed} are needed` : null;
 }
 
 export function blockedConnectionsSymptom({ routes }: NodeEvidence): string | null {
-  const shut = routes.filter(route => isBlockedConnection(route.connectResult));
-  return shut.length === 0 ? null : shut.map(describeBlockedRoute).join(', ');
+  const blocked = routes.filter(route => isBlockedConnection(route.connectResult));
+  return blocked.length === 0 ? null : blocked.map(describeBlockedRoute).join(', ');
 }
 
 /** Extracts the host and port of an unreachable FE from a log line of be-entrypoint.sh; they are at index 1 and 2. */
-const asked = (line: string): readonly (string | undefined)[] =>
+const unreachableFrontendIn = (line: string): readonly (string | undefined)[] =>
   /Can this machine reach \[?([\w.:-]+)\]?:(\d+)\?/.exec(line) ?? [];
 
-export function wrongFeHostSymptom({ view: v, logOfCurrentWait }: NodeEvidence): string | null {
+export function wrongFeHostSymptom({ view, logOfCurrentWait }: NodeEvidence): string | null {
   const line = lastMatchingLine(logOfCurrentWait, /be-entrypoint: .*[\w\]]:\d+/);
   if (line === null) return null;
-  const [, host, port] = /([\w.:-]+)\]?:(\d+) (?:answers|does)/.exec(line) ?? asked(line);
+
+  const [, host, port] = /([\w.:-]+)\]?:(\d+) (?:answers|does)/.exec(line) ?? unreachableFrontendIn(line);
   if (host === undefined) return null;
-  const isFe = v.frontends.some(fe => fe.host.address === host);
-  return isFe && Number(port) === v.desired.fe_ports.query_port ? null : line;
+
+  const isFe = view.frontends.some(fe => fe.host.address === host);
+  return isFe && Number(port) === view.desired.fe_ports.query_port ? null : line;
 }
 
 /**
  * While there is no leader, finds a connection that a deployed FE refuses. FEs that are not deployed yet refuse
  * connections too, but no node waits for them.
  */
-export function refusedConnectionSymptom({ view: v, routes }: NodeEvidence): string | null {
-  if (v.rows !== null) return null;
-  const deployed = new Set(v.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
+export function refusedConnectionSymptom({ view, routes }: NodeEvidence): string | null {
+  if (view.rows !== null) return null;
+
+  const deployed = new Set(view.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
   const refused = routes.find(route => route.connectResult === 'refused' && deployed.has(route.toAddress));
   return refused === undefined
     ? null
@@ -274,14 +286,15 @@ export function refusedConnectionSymptom({ view: v, routes }: NodeEvidence): str
 
 export function portNotListeningSymptom({ statusRowError, node, routes }: NodeEvidence): string | null {
   if (!isContainerRunning(node)) return null;
+
   const refused = routes.find(route => route.toAddress === node.host.address && route.connectResult === 'refused');
   if (refused !== undefined)
     return `${hostPort(refused.toAddress, refused.port)} (${refused.portName}) refuses ${refused.fromAddress}`;
   return /Connection refused/i.test(statusRowError) ? `ErrMsg: ${statusRowError}` : null;
 }
 
-export function healthCheckTimeoutSymptom({ view: v, node }: NodeEvidence): string | null {
-  const answer = v.world.node_answers[node.key];
+export function healthCheckTimeoutSymptom({ view, node }: NodeEvidence): string | null {
+  const answer = view.world.node_answers[node.key];
   return isTimedOutAnswer(answer) ? answer.reason : null;
 }
 

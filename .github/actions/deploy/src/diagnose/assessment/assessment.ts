@@ -35,7 +35,7 @@ export interface NodeTally {
   readonly unknown: number;
 }
 
-/** The one answer to how a cluster is. Commands only print it. */
+/** The state of a cluster, as every command reports it. Commands only put it into words. */
 export interface Assessment extends ClientEffects {
   readonly state: ClusterState;
   /** Sentences about the trouble, the effect on clients first; [] if there is none. */
@@ -50,7 +50,7 @@ export interface Assessment extends ClientEffects {
   readonly survives_any_loss: boolean;
   /** The runs that have begun and not ended their work, newest first. */
   readonly unfinished: readonly UnfinishedRun[];
-  /** One sentence about what these runs have left; null if they have left nothing. */
+  /** A sentence about what these runs have left; null if they have left nothing. */
   readonly leftovers: string | null;
   /** The first thing to do; null if no trouble has advice. */
   readonly first_step: Advice | null;
@@ -63,12 +63,12 @@ interface KnownAdvice {
 }
 
 /** Assesses a cluster of cluster.yaml. */
-export function assessDeclaredCluster(v: ClusterView, advice?: KnownAdvice): Assessment {
-  const facts = assessmentFactsOf(v);
-  const unfinished = unfinishedRunsOf(v);
-  const work = unfinished[0] ?? unrecordedReleaseChange(v);
+export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): Assessment {
+  const facts = assessmentFactsOf(view);
+  const unfinished = unfinishedRunsOf(view);
+  const work = unfinished[0] ?? unrecordedReleaseChange(view);
   const assessment =
-    allMembers(facts).length === 0 ? assessUnseenCluster(v, work) : assessFacts(v.desired.cluster, facts, work);
+    allMembers(facts).length === 0 ? assessUnseenCluster(view, work) : assessFacts(view.desired.cluster, facts, work);
 
   // The nodes that a living run has stopped need no repair.
   const causes = unfinished[0]?.state === 'running' ? [] : (advice?.ofDiagnoses ?? []);
@@ -76,16 +76,17 @@ export function assessDeclaredCluster(v: ClusterView, advice?: KnownAdvice): Ass
   return {
     ...assessment,
     unfinished,
-    leftovers: leftoversText(v),
+    leftovers: leftoversText(view),
     first_step: adviceOf(step ?? null),
   };
 }
 
 /** For a run that was cut off after a step. Its last observation still shows its record, and may be outdated otherwise. */
-export function assessAfterCutOff(v: ClusterView): Assessment {
-  const unfinished = unfinishedRunsOf(v);
+export function assessAfterCutOff(view: ClusterView): Assessment {
+  const unfinished = unfinishedRunsOf(view);
   const work = unfinished[0] ?? null;
-  const unknown = unknownAssessment(v.desired.cluster, 'this run ended before it could look again');
+  const unknown = unknownAssessment(view.desired.cluster, 'this run ended before it could look again');
+
   return {
     ...unknown,
     verdict: [...unknown.verdict, ...sentencesOfWork(work)],
@@ -114,16 +115,17 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
   const isWell = ownState === 'healthy' || ownState === 'warning';
   const state = isWell && work !== null ? 'unfinished' : ownState;
 
-  const reserve =
-    state === 'degraded' && clients.writes.answer === 'yes'
-      ? reserveSentences(clients, nextFailure, facts.defaultReplicas)
-      : [];
+  const servesWhileDegraded = state === 'degraded' && clients.writes.answer === 'yes';
+  const reserve = servesWhileDegraded ? reserveSentences(clients, nextFailure, facts.defaultReplicas) : [];
   const ofClients = clientSentences(cluster, clients, causes, causeWithoutFault(facts));
   const verdict = isWell
     ? sentencesOfWorkAlone(ofClients[0] ?? `${cluster}:`, work)
     : [...ofClients, ...sentencesOfWork(work), ...reserve];
+
   const caveat = facts.hasUnreadBlacklist ? blacklistCaveat(clients) : null;
   const isEachNodeSeen = allMembers(facts).every(({ condition }) => condition === 'up' || condition === 'down');
+  const isNextFailureHarmless = ['none', 'pause'].includes(nextFailure.severity);
+
   return {
     state,
     verdict: caveat === null || verdict.length === 0 ? verdict : [...verdict, caveat],
@@ -132,8 +134,7 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
     nodes: tallyNodes(facts),
     machines,
     next_failure: nextFailure,
-    survives_any_loss:
-      ['none', 'pause'].includes(nextFailure.severity) && isEachNodeSeen && clients.writes.answer === 'yes',
+    survives_any_loss: isNextFailureHarmless && isEachNodeSeen && clients.writes.answer === 'yes',
     unfinished: [],
     leftovers: null,
     first_step: null,
@@ -169,9 +170,9 @@ function tallyNodes(facts: AssessmentFacts): NodeTally[] {
 }
 
 /** For a cluster of which no node was seen: it does not exist yet, or nobody could ask its machines. */
-function assessUnseenCluster(v: ClusterView, work: UnfinishedWork | null): Assessment {
-  const { frontends, desired } = v;
-  const [otherCluster] = frontends.flatMap(node => otherClusterAt(v, node) ?? []);
+function assessUnseenCluster(view: ClusterView, work: UnfinishedWork | null): Assessment {
+  const { frontends, desired } = view;
+  const [otherCluster] = frontends.flatMap(node => otherClusterAt(view, node) ?? []);
   if (otherCluster !== undefined)
     return unknownAssessment(desired.cluster, `its machines belong to the cluster ${otherCluster}`);
 
@@ -213,8 +214,8 @@ function unknownAssessment(cluster: string, cause: string): Assessment {
  * Returns which tablets a run must still read for its assessment: the `unhealthy` ones, `all`, or null for none. A cluster
  * without trouble needs none, and the places of healthy replicas matter only if the numbers leave a doubt.
  */
-export function replicaDepthForAssessment(v: ClusterView): 'unhealthy' | 'all' | null {
-  const facts = assessmentFactsOf(v);
+export function replicaDepthForAssessment(view: ClusterView): 'unhealthy' | 'all' | null {
+  const facts = assessmentFactsOf(view);
   const { replicas, leader, isOnObjectStorage } = facts;
   if (leader !== 'shown' || isOnObjectStorage) return null;
   if (dependsOnPlaces(facts)) return replicas.known && replicas.value.healthy.known ? null : 'all';

@@ -28,13 +28,12 @@ export function causesOfTrouble(facts: AssessmentFacts): string[] {
   );
   const names = [...new Set(checks.map(({ name }) => name))];
   const unexplained = countUnexplainedTablets(facts);
+  const hasNoBackend = facts.leader === 'shown' && facts.backends.length === 0;
 
   return [
     ...leaderClauses(facts),
     ...ofNodes,
-    ...(facts.leader === 'shown' && facts.backends.length === 0
-      ? [`no ${facts.isOnObjectStorage ? 'CN' : 'BE'} has joined`]
-      : []),
+    ...(hasNoBackend ? [`no ${facts.isOnObjectStorage ? 'CN' : 'BE'} has joined`] : []),
     ...(names.length === 1 ? [`the health check ${names[0]} fails`] : []),
     ...(names.length > 1 ? [`the health checks ${abbreviateList(names, 3)} fail`] : []),
     ...(unexplained > 0 ? [`${plural(unexplained, 'tablet is', 'tablets are')} unhealthy`] : []),
@@ -52,6 +51,7 @@ function leaderClauses(facts: AssessmentFacts): string[] {
   const { leader, frontends } = facts;
   const isStopped = journalState(facts) === 'stopped';
   if (leader === 'shown') return isStopped ? ['the FEs have no quorum'] : [];
+
   // If no FE takes a login, the clauses about the FEs say all.
   if (frontends.length > 0 && frontends.every(({ condition }) => condition !== 'up')) return [];
   return [isStopped ? 'no FE leads' : 'no FE shows a leader'];
@@ -60,6 +60,7 @@ function leaderClauses(facts: AssessmentFacts): string[] {
 function nodeClauses(facts: AssessmentFacts): string[] {
   const members = allMembers(facts);
   const byCondition = groupBy(members, ({ condition }): string => condition);
+
   return Object.entries(CONDITION_WORDS).flatMap(([condition, [singular, several]]) => {
     const troubled = byCondition.get(condition);
     return troubled === undefined
@@ -69,7 +70,7 @@ function nodeClauses(facts: AssessmentFacts): string[] {
 }
 
 /** Names the machine if there is only one, as in `the FE and the BE on 10.0.0.13`, and counts the nodes otherwise. */
-function subjectFor(troubled: readonly [Member, ...Member[]], all: readonly Member[]): string {
+function subjectFor(troubled: readonly [Member, ...Member[]], members: readonly Member[]): string {
   const [{ address }] = troubled;
   const kinds = [...groupBy(troubled, ({ kind }) => kind)];
   if (troubled.every(member => member.address === address)) {
@@ -79,7 +80,7 @@ function subjectFor(troubled: readonly [Member, ...Member[]], all: readonly Memb
 
   return joinWithAnd(
     kinds.map(
-      ([kind, { length }]) => `${length} of ${plural(all.filter(member => member.kind === kind).length, kind)}`,
+      ([kind, { length }]) => `${length} of ${plural(members.filter(member => member.kind === kind).length, kind)}`,
     ),
   );
 }

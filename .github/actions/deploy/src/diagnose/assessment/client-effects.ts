@@ -15,7 +15,7 @@ export interface ClientAbility extends Loss {
   readonly answer: ClientAnswer;
 }
 
-/** What clients can do at this moment. */
+/** Says whether clients can read, write and change tables at this moment. */
 export interface ClientEffects {
   readonly reads: ClientAbility;
   readonly writes: ClientAbility;
@@ -79,6 +79,7 @@ function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {
 
   const journal = journalState(facts);
   if (journal === 'stopped' && access === 'writes') return ALL_FAILING;
+
   // An FE without a leader answers queries for `meta_delay_toleration_second`, and nothing shows how much of that is left.
   const takesLogins = frontends.some(({ condition }) => condition === 'up');
   return journal === 'works' && takesLogins ? NO_LOSS : ALL_AT_RISK;
@@ -103,9 +104,8 @@ function lossByBackends(facts: AssessmentFacts, access: Access): Loss {
 
   const loss = isOnObjectStorage ? NO_LOSS : lossByReplicas(facts, access);
   const hasUsableWorker = workers.some(backend => usabilityOf(backend, access) === 'usable');
-  return backends.some(backend => isUsedInVain(backend, access)) || !hasUsableWorker
-    ? { ...loss, at_risk: 'all' }
-    : loss;
+  const endangersAllTables = backends.some(backend => isUsedInVain(backend, access)) || !hasUsableWorker;
+  return endangersAllTables ? { ...loss, at_risk: 'all' } : loss;
 }
 
 function lossByOtherTroubles(facts: AssessmentFacts, access: Access): Loss {
@@ -118,6 +118,7 @@ function lossByOtherTroubles(facts: AssessmentFacts, access: Access): Loss {
   );
   const mayHideSecondLoss = access === 'writes' && lacksBackend && facts.hasUnreadBlacklist;
   const mayLackReplicas = access === 'writes' && countUnexplainedTablets(facts) > 0;
+
   return failsCheck || mayHideSecondLoss || mayLackReplicas || facts.proxies === 'all down' ? ALL_AT_RISK : NO_LOSS;
 }
 
@@ -128,6 +129,7 @@ export const countUnhealthyUserTablets = ({ tabletTotals }: AssessmentFacts): nu
 /** Counts the unhealthy tablets whose replicas are unread, beyond those that a dead or draining BE accounts for. */
 export function countUnexplainedTablets(facts: AssessmentFacts): number {
   if (facts.replicas.known || facts.isOnObjectStorage) return 0;
+
   const leaving = tabletHolders(facts).filter(({ row }) => row?.alive === false || row?.system_decommissioned === true);
   const explained = leaving.reduce((sum, { row }) => sum + (row?.tablet_num ?? 0), 0);
   return Math.max(0, countUnhealthyUserTablets(facts) - explained);
@@ -148,6 +150,7 @@ function answerForTableChanges(facts: AssessmentFacts): ClientAnswer {
       condition !== 'down',
   );
   if (countMachines(candidates) < needed) return 'partly';
+
   const isSure =
     !facts.backends.some(backend => isUsedInVain(backend, 'writes')) &&
     candidates.every(({ fullDisks }) => fullDisks === 'none');

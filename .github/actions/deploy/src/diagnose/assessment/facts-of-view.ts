@@ -40,27 +40,28 @@ import {
 } from './members.ts';
 
 /** Returns the facts for the assessment of a cluster that cluster.yaml declares. */
-export function assessmentFactsOf(v: ClusterView): AssessmentFacts {
-  const { desired, world, rows } = v;
-  const health = healthFindingsOf(v);
-  const isAssessed = nodeSelector(v);
-  const undeclaredRows = undeclaredMembers(v).map(({ row }) => row);
+export function assessmentFactsOf(view: ClusterView): AssessmentFacts {
+  const { desired, world, rows } = view;
+  const health = healthFindingsOf(view);
+  const isAssessed = nodeSelector(view);
+  const undeclaredRows = undeclaredMembers(view).map(({ row }) => row);
   const troubles = world.tablet_health?.troubles;
   // Such an FE may serve clients, by a blacklist that nobody has seen.
   const hasSilentFrontend =
-    rows !== null && v.frontends.some(node => node.row !== null && ['slow', 'unknown'].includes(conditionOf(v, node)));
+    rows !== null &&
+    view.frontends.some(node => node.row !== null && ['slow', 'unknown'].includes(conditionOf(view, node)));
 
   return {
     leader: rows?.leader == null ? 'unseen' : 'shown',
     frontends: [
-      ...[...v.frontends, ...v.leavingFrontends].filter(isAssessed).map(node => frontendMember(v, node)),
+      ...[...view.frontends, ...view.leavingFrontends].filter(isAssessed).map(node => frontendMember(view, node)),
       ...undeclaredRows.flatMap(row => ('role' in row ? { ...memberOfFrontendRow(row), isDeclared: false } : [])),
     ],
     backends: [
-      ...[...v.backends, ...v.leavingBackends].filter(isAssessed).map(node => backendMember(v, node, health)),
+      ...[...view.backends, ...view.leavingBackends].filter(isAssessed).map(node => backendMember(view, node, health)),
       ...undeclaredRows.flatMap(row => ('role' in row ? [] : { ...memberOfBackendRow(row), isDeclared: false })),
     ],
-    quorum: quorumNow(v, health),
+    quorum: quorumNow(view, health),
     isOnObjectStorage: desired.shared_data !== undefined,
     defaultReplicas: desired.default_replication_num,
     replicas: world.replicas,
@@ -70,7 +71,7 @@ export function assessmentFactsOf(v: ClusterView): AssessmentFacts {
     hasUnreadBlacklist:
       world.lacks_blacklist_privilege === true || frontendsWithUnknownBlacklist(world).length > 0 || hasSilentFrontend,
     health,
-    proxies: stateOfProxies(v),
+    proxies: stateOfProxies(view),
   };
 }
 
@@ -82,44 +83,44 @@ export const otherClusterAt = ({ desired }: ClusterView, { machine }: ClusterNod
  * Returns whether a node is a part of the cluster: the leader lists it, or it was deployed and has been asked. Without a
  * leader's list, the nodes that nobody could ask count too, provided that another node proves that the cluster exists.
  */
-function nodeSelector(v: ClusterView): (node: ClusterNode) => boolean {
-  const leaving = new Set<ClusterNode>([...v.leavingFrontends, ...v.leavingBackends]);
+function nodeSelector(view: ClusterView): (node: ClusterNode) => boolean {
+  const leaving = new Set<ClusterNode>([...view.leavingFrontends, ...view.leavingBackends]);
   const wasAsked = (node: ClusterNode): boolean =>
-    otherClusterAt(v, node) === null &&
+    otherClusterAt(view, node) === null &&
     !wasNodeNeverDeployed(node) &&
-    (node.answersRequests !== null || isTimedOutAnswer(v.world.node_answers[node.key]));
-  const clusterExists = [...v.frontends, ...v.backends].some(wasAsked);
+    (node.answersRequests !== null || isTimedOutAnswer(view.world.node_answers[node.key]));
+  const clusterExists = [...view.frontends, ...view.backends].some(wasAsked);
 
   return node => {
-    if (v.rows !== null) return node.row !== null || (wasAsked(node) && !leaving.has(node));
+    if (view.rows !== null) return node.row !== null || (wasAsked(node) && !leaving.has(node));
     return clusterExists && !wasNodeNeverDeployed(node);
   };
 }
 
-function conditionOf(v: ClusterView, node: ClusterNode): NodeCondition {
-  const error = errorAnswerOf(v.world, node.key);
+function conditionOf(view: ClusterView, node: ClusterNode): NodeCondition {
+  const error = errorAnswerOf(view.world, node.key);
   if (error !== null) return error.kind === 'connection-limit' ? 'full' : 'failing';
   if (seemsToServe(node)) return 'up';
   if (isRunningWithLostData(node)) return 'emptied';
   if (isAnswering(node)) {
-    const mayHaveOtherRow = undeclaredMembers(v).some(({ candidateNodes }) => candidateNodes.includes(node));
-    return v.rows === null || mayHaveOtherRow ? 'up' : 'unused';
+    const mayHaveOtherRow = undeclaredMembers(view).some(({ candidateNodes }) => candidateNodes.includes(node));
+    return view.rows === null || mayHaveOtherRow ? 'up' : 'unused';
   }
 
-  if (isDownOrDead(node) && otherClusterAt(v, node) === null) return 'down';
+  if (isDownOrDead(node) && otherClusterAt(view, node) === null) return 'down';
   if (node.row === null) return 'unknown';
   if (!isShownAlive(node.row)) return 'down';
   // No run asks a machine in maintenance, so the leader is its only witness.
   if (node.host.maintenance) return 'up';
-  return isTimedOutAnswer(v.world.node_answers[node.key]) ? 'slow' : 'unknown';
+  return isTimedOutAnswer(view.world.node_answers[node.key]) ? 'slow' : 'unknown';
 }
 
-function frontendMember(v: ClusterView, node: FeNode): FrontendMember {
+function frontendMember(view: ClusterView, node: FeNode): FrontendMember {
   const { host, row, service } = node;
   return {
     kind: 'FE',
     address: host.address,
-    condition: conditionOf(v, node),
+    condition: conditionOf(view, node),
     isDeclared: true,
     isInMaintenance: host.maintenance,
     role: row?.role ?? (service.role === 'observer' ? 'OBSERVER' : 'FOLLOWER'),
@@ -127,22 +128,22 @@ function frontendMember(v: ClusterView, node: FeNode): FrontendMember {
   };
 }
 
-function backendMember(v: ClusterView, node: BeNode, health: readonly HealthFinding[]): BackendMember {
+function backendMember(view: ClusterView, node: BeNode, health: readonly HealthFinding[]): BackendMember {
   const { host, row, key, service } = node;
-  const isFull = health.some(one => one.check === DISK_FULL && one.node === key && one.level === 'fail');
+  const isFull = health.some(({ check, node, level }) => check === DISK_FULL && node === key && level === 'fail');
   const affectedDisks = dataFoldersOf(service).length > 1 ? 'some' : 'all';
 
   const backend: BackendMember = {
     kind: isComputeNode(node) ? 'CN' : 'BE',
     address: host.address,
-    condition: conditionOf(v, node),
+    condition: conditionOf(view, node),
     isDeclared: true,
     isInMaintenance: host.maintenance,
     row,
     blacklistedFor: NOT_BLACKLISTED,
     fullDisks: isFull ? affectedDisks : 'none',
   };
-  return withBlacklistReadings(backend, blacklistReadingsOf(v, node));
+  return withBlacklistReadings(backend, blacklistReadingsOf(view, node));
 }
 
 function blacklistReadingsOf({ world, frontends, rows }: ClusterView, node: BeNode): BlacklistReading[] {
@@ -161,22 +162,23 @@ function blacklistReadingsOf({ world, frontends, rows }: ClusterView, node: BeNo
  * Returns who votes at this moment. The planner's quorum differs in two ways: it relies on no FE whose machine is unseen,
  * and without a leader it counts who could vote after a start.
  */
-function quorumNow(v: ClusterView, health: readonly HealthFinding[]): Quorum {
-  const { source, voters } = quorumOf(v);
+function quorumNow(view: ClusterView, health: readonly HealthFinding[]): Quorum {
+  const { source, voters } = quorumOf(view);
   const voteNow = ({ node, vote }: Voter): Voter['vote'] => {
     if (node === null) {
       if (source !== 'leader') return 'possible';
       return vote === 'none' ? 'none' : 'serving';
     }
 
-    const condition = conditionOf(v, node);
+    const condition = conditionOf(view, node);
     const hasStoppedJournal = health.some(
-      one => one.node === node.key && one.level === 'fail' && one.check.stopsJournal === true,
+      finding => finding.node === node.key && finding.level === 'fail' && finding.check.stopsJournal === true,
     );
     if (condition === 'down' || hasStoppedJournal) return 'none';
     if (vote === 'fit') return vote;
     return condition === 'up' || condition === 'full' ? 'serving' : 'possible';
   };
+
   return new Quorum(
     source,
     voters.map(voter => ({ ...voter, vote: voteNow(voter) })),
@@ -192,6 +194,7 @@ function stateOfProxies({ desired, world }: ClusterView): AssessmentFacts['proxi
   const down = proxies.filter(
     ({ key }) => findNodeContainer(world.hosts, key) !== undefined && failures.some(({ node }) => node === key),
   );
+
   if (down.length === 0) return 'up';
   return down.length === proxies.length ? 'all down' : 'some down';
 }

@@ -50,6 +50,7 @@ export function machineStates(facts: AssessmentFacts, now: ClientEffects): Machi
     const bes = countNodes('BE', backends);
     const cns = countNodes('CN', backends);
     const versions = members.flatMap(({ row }) => row?.version ?? []);
+
     return {
       address,
       fe: frontend === undefined ? null : frontendState(frontend, facts),
@@ -77,8 +78,10 @@ function countNodes(kind: NodeCount['kind'], backends: readonly BackendMember[])
   if (nodes.length === 0) return null;
 
   const conditions = nodes.map(({ condition }) => condition);
-  const silent = conditions.find(one => one === 'slow' || one === 'unknown');
-  const idle = conditions.find(one => one === 'unused' || one === 'blacklisted' || one === 'emptied');
+  const silent = conditions.find(condition => condition === 'slow' || condition === 'unknown');
+  const idle = conditions.find(
+    condition => condition === 'unused' || condition === 'blacklisted' || condition === 'emptied',
+  );
   const alive = nodes.filter(isKnownToRun).length;
   return { kind, count: nodes.length, alive, ...(silent && { silent }), ...(idle && { idle }) };
 }

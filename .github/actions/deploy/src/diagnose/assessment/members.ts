@@ -8,7 +8,7 @@ import type { World } from '../../planner/world/world.ts';
 
 export type Access = 'reads' | 'writes';
 
-/** What a node is to clients. */
+/** The condition of a node, as clients experience it. */
 export type NodeCondition =
   | 'up'
   /** The FE votes and serves its open sessions, but has no free connection. */
@@ -86,7 +86,7 @@ export function usabilityOf(
   return works && blacklistedFor[access] === 'no' ? 'usable' : 'doubtful';
 }
 
-/** What the blacklist of an FE that may serve clients says of one BE. */
+/** The entry for one BE in the blacklist of an FE that may serve clients. */
 export interface BlacklistReading {
   readonly isLeader: boolean;
   /** `maybe`: the list could not be read, and a run or another FE points at the BE. */

@@ -51,6 +51,7 @@ export function impactIfMachineFails(
     ...(isEmptyTableSet(now.writes.failing) ? [] : [{ severity: 'loads', why: 'writes fail even now' } as const]),
     ...ofBackends,
   ]);
+
   // "Loads may fail" says that queries go on, which takes a quorum and a replica.
   const doubt = [...ofFrontends, ...ofBackends].find(({ severity }) => severity === 'unknown');
   return worst.severity === 'loads' && isEmptyTableSet(now.writes.failing) ? (doubt ?? worst) : worst;
@@ -87,16 +88,16 @@ function effectOfOtherBlacklists(address: string, facts: AssessmentFacts): Machi
 
 function effectOnBackends(address: string, facts: AssessmentFacts): MachineFailureImpact[] {
   const inUse = facts.backends.filter(backend => usabilityOf(backend, 'reads') !== 'out');
-  const here = inUse.filter(backend => backend.address === address);
-  if (here.length === 0) return [];
+  const ownBackends = inUse.filter(backend => backend.address === address);
+  if (ownBackends.length === 0) return [];
 
   // A compute node cannot stand in for a BE, which holds the data.
-  const kind = here.some(backend => backend.kind === 'BE') ? 'BE' : 'CN';
+  const kind = ownBackends.some(backend => backend.kind === 'BE') ? 'BE' : 'CN';
   const others = inUse.filter(backend => backend.address !== address && (kind === 'CN' || backend.kind === 'BE'));
   if (others.length === 0) return [{ severity: 'outage', why: `outage: no other ${kind}s run` }];
   if (others.every(backend => usabilityOf(backend) !== 'usable')) return [notKnown(`a ${kind} may be down`)];
 
-  const holdsTablets = tabletHolders(facts).some(backend => here.includes(backend));
+  const holdsTablets = tabletHolders(facts).some(backend => ownBackends.includes(backend));
   if (holdsTablets && !facts.table_replication.known) return [notKnown('tables not seen')];
   return holdsTablets ? [...effectOnLowReplicaTables(facts), ...effectOnWeakenedTablets(address, facts)] : [];
 }
@@ -104,9 +105,12 @@ function effectOnBackends(address: string, facts: AssessmentFacts): MachineFailu
 /** Any BE may hold the only replica of a tablet, because StarRocks moves replicas for balance at any time. */
 function effectOnLowReplicaTables({ table_replication }: AssessmentFacts): MachineFailureImpact[] {
   const tables = table_replication.known ? table_replication.value : [];
-  const [single, double] = [1, 2].map(count => abbreviateList(tablesWithAtMostReplicas(tables, count), 1));
-  if (single) return [{ severity: 'outage', why: `outage possible: ${single}` }];
-  return double ? [{ severity: 'loads', why: `loads may fail: ${double}` }] : [];
+
+  const withOneReplica = abbreviateList(tablesWithAtMostReplicas(tables, 1), 1);
+  if (withOneReplica) return [{ severity: 'outage', why: `outage possible: ${withOneReplica}` }];
+
+  const withTwoReplicas = abbreviateList(tablesWithAtMostReplicas(tables, 2), 1);
+  return withTwoReplicas ? [{ severity: 'loads', why: `loads may fail: ${withTwoReplicas}` }] : [];
 }
 
 /**
@@ -122,10 +126,11 @@ function effectOnWeakenedTablets(address: string, facts: AssessmentFacts): Machi
 
   const unreadBlacklists = facts.hasUnreadBlacklist ? [notKnown('blacklists not seen')] : [];
   if (out.length > 0) {
-    const fewest = table_replication.known && tablesWithAtMostReplicas(table_replication.value, 2).length > 0 ? 2 : 3;
+    const fewestReplicas =
+      table_replication.known && tablesWithAtMostReplicas(table_replication.value, 2).length > 0 ? 2 : 3;
     const state = out.every(({ condition }) => condition === 'down') ? 'down' : 'not in use';
     const reason = out.length === 1 ? `a BE is ${state}` : `${out.length} BEs are ${state}`;
-    return countMachines(out) + 1 >= fewest
+    return countMachines(out) + 1 >= fewestReplicas
       ? [{ severity: 'outage', why: `outage possible: ${reason}` }]
       : [{ severity: 'loads', why: `loads may fail: ${reason}` }, ...unreadBlacklists];
   }

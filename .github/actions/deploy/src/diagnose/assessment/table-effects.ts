@@ -36,6 +36,7 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const byCounts = judgeTablesByCounts(facts, access);
   // A table that nobody has listed may have a single replica.
   const areUnlistedAtRisk = !table_replication.known && fateByCounts(facts, access, 1) !== 'works';
+
   if (byCounts.length === 0 && groups.length === 0 && unreadableTables.length === 0) {
     // In a cluster without tables, one with the default number of replicas stands for them, if the BEs can hold that.
     const registered = facts.backends.filter(({ kind, row }) => kind === 'BE' && row !== null);
@@ -46,13 +47,13 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
 
   const knowsAllPlaces = replicas.known && replicas.value.healthy.known && groups.length > 0;
   const backendsById = new Map(facts.backends.map(backend => [backend.row?.id, backend]));
-  const all: Judgement[] = [
+  const judgements: Judgement[] = [
     ...byCounts.filter(({ fate }) => !knowsAllPlaces || fate !== 'may fail'),
     ...groups.map(group => ({ tables: group.tables, fate: fateOfGroup(group, access, backendsById) })),
     { tables: unreadableTables, fate: 'fails' },
   ];
   const tablesWith = (...fates: readonly Fate[]): Set<string> =>
-    new Set(all.flatMap(({ tables, fate }) => (fates.includes(fate) ? tables : [])));
+    new Set(judgements.flatMap(({ tables, fate }) => (fates.includes(fate) ? tables : [])));
 
   const failing = tablesWith('fails');
   const atRisk = [...tablesWith('may fail')].filter(table => !failing.has(table));
@@ -74,7 +75,8 @@ function knownGroups({ replicas }: AssessmentFacts): TabletGroup[] {
   return [...unhealthy, ...(healthy.known ? healthy.value : [])].filter(({ is_internal }) => !is_internal);
 }
 
-const replicasNeeded = (access: Access, wanted: number): number => (access === 'reads' ? 1 : majority(wanted));
+const replicasNeeded = (access: Access, wantedReplicas: number): number =>
+  access === 'reads' ? 1 : majority(wantedReplicas);
 
 function fateOfGroup(
   group: TabletGroup,
@@ -97,7 +99,9 @@ function judgeTablesByCounts(facts: AssessmentFacts, access: Access): Judgement[
   const tables = facts.table_replication.known ? facts.table_replication.value : [];
   const counts = new Set(tables.flatMap(({ fewest_replicas, most_replicas }) => [fewest_replicas, most_replicas]));
   return [...counts].map(count => ({
-    tables: tables.filter(one => one.fewest_replicas === count || one.most_replicas === count).map(qualifiedTableName),
+    tables: tables
+      .filter(table => table.fewest_replicas === count || table.most_replicas === count)
+      .map(qualifiedTableName),
     fate: fateByCounts(facts, access, count),
   }));
 }

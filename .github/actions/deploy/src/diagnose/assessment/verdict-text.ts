@@ -29,6 +29,7 @@ export function clientSentences(
   const because = `: ${cause || otherCause}.`;
   if (!isEndangered(writes)) return [`${cluster} may fail reads${onlyFor('of', reads.at_risk)}${because}`];
   if (reads.answer === 'no') return [`${cluster} cannot take reads or writes${because}`];
+
   const ofReads = reads.answer === 'yes' ? ['Reads work.'] : readSentences(reads);
   if (!isEmptyTableSet(writes.failing)) {
     const ofOtherWrites = [
