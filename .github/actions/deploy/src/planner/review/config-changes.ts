@@ -38,12 +38,12 @@ export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap
     const comesOrGoes = address !== null && !(machinesBefore.has(address) && machinesAfter.has(address));
     if (comesOrGoes) continue;
 
-    const before = undigested(base.get(path));
-    const after = undigested(head.get(path));
+    const before = withoutDigests(base.get(path));
+    const after = withoutDigests(head.get(path));
     if (before === after) continue;
 
     const diff = createTwoFilesPatch('', '', before ?? '', after ?? '', '', '', { headerOptions: OMIT_HEADERS });
-    const key = `${name}\0${neutral(diff, address)}`;
+    const key = `${name}\0${withoutOwnAddress(diff, address)}`;
     const group = groups.get(key) ?? { path: name, hosts: [], diff };
     if (address !== null) group.hosts.push(address);
     groups.set(key, group);
@@ -61,11 +61,13 @@ export function confChangesByFile(
   head: ReadonlyMap<string, string>,
 ): Readonly<Record<string, string>> {
   const release = String(jsonField(parseJson(head.get('cluster.json') ?? ''), 'version'));
+
   return Object.fromEntries(
     [...head].flatMap(([name, after]) => {
       const { address, path = '' } = splitHostFilePath(name) ?? {};
       const before = base.get(name);
       if (address === undefined || before === undefined || before === after || !isKeyValueFile(path)) return [];
+
       const changes = describeFileChanges(path, release, before, after);
       return changes === '' ? [] : [[`${address}/${path}`, changes]];
     }),
@@ -73,11 +75,11 @@ export function confChangesByFile(
 }
 
 /** Takes the digests out of a file's text: they change with every file and tell a reader nothing. */
-const undigested = (text: string | undefined): string | undefined =>
+const withoutDigests = (text: string | undefined): string | undefined =>
   text?.replace(/^(\w*DIGEST=)[0-9a-f]{64}$/gm, '$1…');
 
 /** Removes the machine's own address and name, so that equal changes of two machines are equal text. */
-const neutral = (text: string, address: string | null): string =>
+const withoutOwnAddress = (text: string, address: string | null): string =>
   address === null ? text : text.replaceAll(address, '\0').replaceAll(hostNameDerivedFromIp(address), '\0');
 
 /** A changed setting of cluster.yaml that affects how the deploy runs, but no file on a machine, such as `ssh.user`. */
@@ -88,7 +90,7 @@ export interface DeploySettingChange {
   readonly hosts: readonly string[];
   readonly oldValue: string;
   readonly newValue: string;
-  /** One sentence for the person who approves the change; null if it is harmless. */
+  /** A sentence for the person who approves the change; null if it is harmless. */
   readonly dangerWarning: string | null;
 }
 
@@ -99,25 +101,36 @@ const NONE = 'none';
 /** Returns the settings that differ, with equal changes of many machines as one. New machines are left out. */
 export function deploySettingChanges(base: ClusterJson | null, head: ClusterJson): DeploySettingChange[] {
   if (base === null) return [];
+
   const before = new Map(base.hosts.map(host => [host.address, host]));
-  const ofEach = head.hosts.flatMap(host => {
-    const was = before.get(host.address);
-    return was === undefined ? [] : differing(ofHost(was), ofHost(host)).map(change => ({ change, host }));
+  const changesByHost = head.hosts.flatMap(host => {
+    const baseHost = before.get(host.address);
+    return baseHost === undefined
+      ? []
+      : changedValues(settingsOfHost(baseHost), settingsOfHost(host)).map(change => ({ change, host }));
   });
-  const ofSome = [...groupBy(ofEach, ({ change }) => JSON.stringify(change)).values()].map(group => ({
+
+  const ofHosts = [...groupBy(changesByHost, ({ change }) => JSON.stringify(change)).values()].map(group => ({
     ...group[0].change,
     hosts: group.map(({ host }) => host.address),
   }));
-  const ofAll = differing(ofCluster(base), ofCluster(head)).map(change => ({ ...change, hosts: [] }));
-  return [...ofAll, ...ofSome].map(change => ({ ...change, dangerWarning: DANGERS[change.name]?.(change) ?? null }));
+
+  const ofWholeCluster = changedValues(settingsOfCluster(base), settingsOfCluster(head)).map(change => ({
+    ...change,
+    hosts: [],
+  }));
+  return [...ofWholeCluster, ...ofHosts].map(change => ({
+    ...change,
+    dangerWarning: DANGERS[change.name]?.(change) ?? null,
+  }));
 }
 
-const differing = (before: Values, after: Values) =>
+const changedValues = (before: Values, after: Values) =>
   [...new Set([...Object.keys(before), ...Object.keys(after)])]
     .map(name => ({ name, oldValue: before[name] ?? NONE, newValue: after[name] ?? NONE }))
     .filter(change => change.oldValue !== change.newValue);
 
-const ofCluster = ({
+const settingsOfCluster = ({
   allow_outage,
   max_unavailable,
   interrupt_jobs,
@@ -151,7 +164,7 @@ function destinationText({ location, properties, secrets }: BucketSettings): str
   return [location, ...(service ? [`at ${service}`] : []), ...(variables ? [`with ${variables}`] : [])].join(' ');
 }
 
-const ofHost = ({ ssh, maintenance, disks_lost, root_disk, location }: CompiledHost): Values => ({
+const settingsOfHost = ({ ssh, maintenance, disks_lost, root_disk, location }: CompiledHost): Values => ({
   'ssh.ssh_host': ssh.host,
   'ssh.port': String(ssh.port),
   'ssh.user': ssh.user,
@@ -164,14 +177,16 @@ const ofHost = ({ ssh, maintenance, disks_lost, root_disk, location }: CompiledH
   'labels.location': location ?? NONE,
 });
 
-const bastionText = (bastion: BastionAccess | null): string =>
-  bastion === null
-    ? NONE
-    : `${bastion.user}@${hostPort(bastion.host, bastion.port)}${bastion.host_key === null ? '' : ` ${bastion.host_key}`}`;
+function bastionText(bastion: BastionAccess | null): string {
+  if (bastion === null) return NONE;
+
+  const key = bastion.host_key === null ? '' : ` ${bastion.host_key}`;
+  return `${bastion.user}@${hostPort(bastion.host, bastion.port)}${key}`;
+}
 
 type BareChange = Omit<DeploySettingChange, 'dangerWarning'>;
 
-const of = ({ hosts }: BareChange): string => hosts.join(', ');
+const hostsText = ({ hosts }: BareChange): string => hosts.join(', ');
 
 /** Returns the warning for each risky setting: one that allows an outage or loss, or sends credentials elsewhere. */
 const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> = {
@@ -189,7 +204,7 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
       : `skip_metadata_image is set: the FEs start with ${newValue} from their older image, and must replay the whole journal after it.`,
   disks_lost: change =>
     change.newValue === 'true'
-      ? `disks_lost is set for ${of(change)}: its BEs then start without the data of empty storage folders, even if no other BE has it.`
+      ? `disks_lost is set for ${hostsText(change)}: its BEs then start without the data of empty storage folders, even if no other BE has it.`
       : null,
   'starrocks.password': ({ oldValue, newValue }) =>
     newValue === NONE
@@ -199,13 +214,13 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
     newValue === NONE ? null : `The deploy logs in to a registry as ${newValue}; before: ${oldValue}.`,
   backup: ({ oldValue, newValue }) =>
     newValue === NONE ? null : `Backups copy the data of the cluster to ${newValue}; before: ${oldValue}.`,
-  'ssh.ssh_host': change => `${of(change)} is reached at ${change.newValue} instead of ${change.oldValue}.`,
+  'ssh.ssh_host': change => `${hostsText(change)} is reached at ${change.newValue} instead of ${change.oldValue}.`,
   'ssh.host_key': change =>
     change.newValue === NONE
-      ? `The host key of ${of(change)} is no longer pinned in cluster.yaml: the committed known_hosts decides.`
-      : `The pinned host key of ${of(change)} changes: the deploy trusts any machine that has the new key.`,
+      ? `The host key of ${hostsText(change)} is no longer pinned in cluster.yaml: the committed known_hosts decides.`
+      : `The pinned host key of ${hostsText(change)} changes: the deploy trusts any machine that has the new key.`,
   'ssh.bastion': change =>
-    `SSH connections to ${of(change)} go through ${change.newValue} instead of ${change.oldValue}.`,
+    `SSH connections to ${hostsText(change)} go through ${change.newValue} instead of ${change.oldValue}.`,
 };
 
 /** A line of known_hosts: the names of a machine, and its key. */
@@ -218,12 +233,16 @@ interface HostKeyLine {
  * Parses known_hosts and skips comments. It does not validate the lines, because the deploy itself refuses invalid
  * ones.
  */
-const linesOf = (text: string): HostKeyLine[] =>
+const parseHostKeyLines = (text: string): HostKeyLine[] =>
   text.split(/\r\n|\n|\r/).flatMap(line => {
     const words = line.trim().split(/\s+/);
     if (words[0] === '' || words[0]?.startsWith('#') === true) return [];
-    const at = words[0]?.startsWith('@') === true ? 2 : 1;
-    return [{ hostNames: words.slice(0, at).join(' '), publicKey: words.slice(at, at + 2).join(' ') }];
+
+    // A marker such as `@revoked` belongs to the names.
+    const keyIndex = words[0]?.startsWith('@') === true ? 2 : 1;
+    return [
+      { hostNames: words.slice(0, keyIndex).join(' '), publicKey: words.slice(keyIndex, keyIndex + 2).join(' ') },
+    ];
   });
 
 /**
@@ -235,22 +254,27 @@ export function describeHostKeyChanges(
   after: string,
   fingerprint: (base64: string) => string,
 ): string[] {
-  const [old, now] = [linesOf(before), linesOf(after)];
-  const added = without(now, old);
-  const gone = without(old, now);
-  const text = ({ hostNames, publicKey }: HostKeyLine) => {
+  const linesBefore = parseHostKeyLines(before);
+  const linesAfter = parseHostKeyLines(after);
+  const added = linesMissingFrom(linesBefore, linesAfter);
+  const removed = linesMissingFrom(linesAfter, linesBefore);
+
+  const keyText = ({ hostNames, publicKey }: HostKeyLine) => {
     const [type = '', base64 = ''] = publicKey.split(' ');
     return `${hostNames} (${type} ${fingerprint(base64)})`;
   };
-  return [
-    ...(added.length === 0
-      ? []
-      : [
-          `The deploy would trust other host keys: ${added.map(text).join(', ')}. A machine with such a key receives the commands of the deploy. Compare each key with \`ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub\` there.`,
-        ]),
-    ...(gone.length === 0 ? [] : [`The deploy would no longer trust the host keys ${gone.map(text).join(', ')}.`]),
-  ];
+
+  const sentences: string[] = [];
+  if (added.length > 0)
+    sentences.push(
+      `The deploy would trust other host keys: ${added.map(keyText).join(', ')}. A machine with such a key receives the commands of the deploy. Compare each key with \`ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub\` there.`,
+    );
+  if (removed.length > 0)
+    sentences.push(`The deploy would no longer trust the host keys ${removed.map(keyText).join(', ')}.`);
+  return sentences;
 }
 
-const without = (all: readonly HostKeyLine[], others: readonly HostKeyLine[]): HostKeyLine[] =>
-  all.filter(one => !others.some(other => other.hostNames === one.hostNames && other.publicKey === one.publicKey));
+const linesMissingFrom = (file: readonly HostKeyLine[], lines: readonly HostKeyLine[]): HostKeyLine[] =>
+  lines.filter(
+    line => !file.some(({ hostNames, publicKey }) => hostNames === line.hostNames && publicKey === line.publicKey),
+  );

@@ -29,7 +29,13 @@ import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { replicaDangers } from './replica-dangers.ts';
 import { unknownReleaseDangers } from './unknown-release.ts';
 
-const SHOWN = 3;
+const MAX_LISTED_NAMES = 3;
+
+/** The changes of a pull request that no step shows. */
+interface ChangesWithoutSteps {
+  readonly settings: readonly DeploySettingChange[];
+  readonly hostKeyChangeCount: number;
+}
 
 /**
  * Returns the one-line summary with which every report begins, such as `adds 192.168.1.13 as FE follower and BE;
@@ -39,60 +45,72 @@ const SHOWN = 3;
 export function planHeadline(
   base: ClusterJson | null,
   head: ClusterJson,
-  hosts: readonly HostTableRow[],
   steps: readonly Step[],
-  {
-    settings,
-    hostKeyChangeCount,
-  }: { readonly settings: readonly DeploySettingChange[]; readonly hostKeyChangeCount: number } = {
-    settings: [],
-    hostKeyChangeCount: 0,
-  },
+  { settings, hostKeyChangeCount }: ChangesWithoutSteps = { settings: [], hostKeyChangeCount: 0 },
 ): string {
+  const hosts = hostTableRows(base, head, steps);
   if (base === null) {
     return `bootstraps the cluster on ${plural(hosts.length, 'machine')}, with ${head.master_host} as its first FE`;
   }
+
   const recovered = steps.find(({ operations }) => operations.some(({ kind }) => kind === 'writeRecovery'));
   if (recovered !== undefined) return `makes the FE on ${recovered.host} the only one, with its metadata`;
+
   const added = hosts.filter(host => host.change === 'new');
-  const gone = hosts.filter(host => host.change === 'gone');
-  const whole = new Set(hostsOf([...added, ...gone]));
-  const watching = steps.filter(({ service }) => service !== null && isProxyOrMonitoringService(service));
-  const watchers = new Set(watching.flatMap(({ host }) => (host === null || whole.has(host) ? [] : host)));
-  const others = steps.filter(({ host }) => host !== null && !whole.has(host) && !watchers.has(host));
-  // The start of its nodes is a part of a machine's reboot.
-  const rebooted = new Set(steps.flatMap(({ action, host }) => (action === 'reboot' ? host : [])));
-  const ofNodes = steps.filter(
-    step => step.host !== null && !whole.has(step.host) && !rebooted.has(step.host) && !watching.includes(step),
-  );
-  const parts = [
+  const removed = hosts.filter(host => host.change === 'gone');
+  const { ofNodes, ofTools, besideNoTool } = stepsOfStayingMachines(steps, new Set(hostsOf([...added, ...removed])));
+  const clauses = [
     ...releaseText(base, head, steps),
     ...addedTexts(added),
-    ...(gone.length === 0 ? [] : [`removes ${listed(hostsOf(gone))}`]),
+    ...(removed.length === 0 ? [] : [`removes ${listed(hostsOf(removed))}`]),
     ...nodeTexts(ofNodes),
-    ...dataMoveClauses(steps, nodesOf),
-    ...toolTexts(watching.filter(({ host }) => host !== null && !whole.has(host))),
+    ...dataMoveClauses(steps),
+    ...toolTexts(ofTools),
     ...liveText(steps.filter(({ action }) => action === 'set')),
     ...hostText('registers BEs with the new address', steps, 'readdress'),
     ...sqlTexts(steps),
-    ...hostText('changes files on', others, 'refresh'),
+    ...hostText('changes files on', besideNoTool, 'refresh'),
     ...hostText('reboots', steps, 'reboot'),
     ...settingText(settings),
     ...(hostKeyChangeCount === 0 ? [] : ['changes which host keys are trusted']),
   ];
+
   const restarts = steps.filter(step => RESTART_ACTIONS.has(step.action));
   if (restarts.length > 0)
-    return [...parts, `restarts ${nodesOf(restarts)}${placeOfOnlyNode(restarts)}${reasonOf(restarts)}`].join('; ');
-  // The headline of a stop, start, reboot or change of role need not add "restarts no node".
-  const isTask =
-    rebooted.size > 0 ||
-    ofNodes.some(({ action }) => ['convert', 'rejoin', 'aside', 'forget'].includes(action)) ||
-    stepsOfStayingNodes(ofNodes).some(({ action }) => ['stop', 'start'].includes(action));
-  if (parts.length > 0) return [...parts, ...(isTask ? [] : ['restarts no node'])].join('; ');
+    return [...clauses, `restarts ${nodesOf(restarts)}${placeOfOnlyNode(restarts)}${reasonOf(restarts)}`].join('; ');
+  if (clauses.length > 0) return [...clauses, ...(isTask(steps, ofNodes) ? [] : ['restarts no node'])].join('; ');
+
   const touched = new Set(steps.flatMap(step => step.host ?? []));
   if (touched.size > 0) return `changes ${plural(touched.size, 'machine')}`;
   return steps.length === 0 ? 'changes nothing on any machine' : 'runs only SQL; restarts no node';
 }
+
+/**
+ * Sorts the steps on machines that stay in the cluster by the clause that describes them. `besideNoTool` has the steps
+ * of the machines on which no proxy and no monitoring changes.
+ */
+function stepsOfStayingMachines(
+  steps: readonly Step[],
+  addedOrRemoved: ReadonlySet<string>,
+): Record<'ofNodes' | 'ofTools' | 'besideNoTool', Step[]> {
+  const staying = steps.filter(({ host }) => host !== null && !addedOrRemoved.has(host));
+  const ofTools = staying.filter(({ service }) => service !== null && isProxyOrMonitoringService(service));
+  const toolHosts = new Set(ofTools.map(({ host }) => host));
+  // The start of its nodes is a part of a machine's reboot.
+  const rebootedHosts = new Set(steps.filter(({ action }) => action === 'reboot').map(({ host }) => host));
+
+  return {
+    ofNodes: staying.filter(step => !rebootedHosts.has(step.host) && !ofTools.includes(step)),
+    ofTools,
+    besideNoTool: staying.filter(({ host }) => !toolHosts.has(host)),
+  };
+}
+
+/** Whether the plan is a stop, start, reboot or change of role, whose headline need not add "restarts no node". */
+const isTask = (steps: readonly Step[], ofNodes: readonly Step[]): boolean =>
+  steps.some(({ action }) => action === 'reboot') ||
+  ofNodes.some(({ action }) => ['convert', 'rejoin', 'aside', 'forget'].includes(action)) ||
+  stepsOfStayingNodes(ofNodes).some(({ action }) => ['stop', 'start'].includes(action));
 
 /**
  * For a plan made from the live machines: returns its headline, its irreversible effects, and the release it replaces.
@@ -102,15 +120,16 @@ export function summarizeLivePlan(
   world: World,
   steps: readonly Step[],
 ): { readonly headline: string; readonly dangers: readonly string[]; readonly fromVersion: string | undefined } {
-  const v = readOnlyView(desired, world);
-  const nodes = [...v.frontends, ...v.backends];
+  const view = readOnlyView(desired, world);
+  const nodes = [...view.frontends, ...view.backends];
   const isNew = (address: string): boolean => {
-    const there = nodes.filter(({ host }) => host.address === address);
+    const ownNodes = nodes.filter(({ host }) => host.address === address);
+    if (ownNodes.length > 0) return ownNodes.every(wasNodeNeverDeployed);
+
     const machine = world.hosts[address];
-    return there.length === 0
-      ? machine?.known === true && machine.value.last_deploy === null
-      : there.every(wasNodeNeverDeployed);
+    return machine?.known === true && machine.value.last_deploy === null;
   };
+
   const hosts = [
     ...desired.hosts.filter(({ address }) => !isNew(address)),
     ...world.leaving_hosts.filter(
@@ -118,16 +137,17 @@ export function summarizeLivePlan(
         desired.hosts.every(host => host.address !== address) && !hasNewAddress(desired.hosts, world, address),
     ),
   ];
-  const from = pendingVersionChange(v)?.fromRelease;
-  const base = steps.some(({ action }) => action === 'found')
-    ? null
-    : { ...desired, version: from ?? desired.version, hosts };
+
+  const from = pendingVersionChange(view)?.fromRelease;
+  const bootstraps = steps.some(({ action }) => action === 'found');
+  const base = bootstraps ? null : { ...desired, version: from ?? desired.version, hosts };
+
   const rows = hostTableRows(base, desired, steps);
   const dangers =
     base === null
-      ? describeDataFolders(desired.hosts, address => v.machines.get(address))
-      : describeRemovedHosts(rows.filter(({ address }) => !hasLeft(v, address)));
-  return { headline: planHeadline(base, desired, rows, steps), dangers, fromVersion: from };
+      ? describeDataFolders(desired.hosts, address => view.machines.get(address))
+      : describeRemovedHosts(rows.filter(({ address }) => !hasLeft(view, address)));
+  return { headline: planHeadline(base, desired, steps), dangers, fromVersion: from };
 }
 
 /**
@@ -144,51 +164,54 @@ export function rolloutDangers(
   const changesRelease = steps.some(({ action }) => action === 'upgrade' || action === 'downgrade');
   const mayUpgradeFrontend = changesRelease || steps.some(({ service }) => service === 'starrocks-fe');
   const noWayBack = mayUpgradeFrontend ? upgradeWarnings(desired, world, progress) : [];
-  const v = readOnlyView(desired, world);
+  const view = readOnlyView(desired, world);
+
   return [
     ...describeOutages(steps),
     ...leaderReplacements(steps),
     ...recoveryDangers(world, steps),
     ...(steps.some(({ action }) => action === 'found') ? secondClusterDangers(world) : []),
-    ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? seriesChange(v) : noWayBack),
-    ...(progress === 'planned' ? [...unknownReleaseDangers(v, steps), ...objectStorageDangers(v, steps)] : []),
-    ...(progress === 'planned' ? doubtfulTagWarnings(v) : []),
-    ...lostSettings(v, steps),
-    ...replicaDangers(v, steps),
+    ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? seriesChange(view) : noWayBack),
+    ...(progress === 'planned' ? [...unknownReleaseDangers(view, steps), ...objectStorageDangers(view, steps)] : []),
+    ...(progress === 'planned' ? doubtfulTagWarnings(view) : []),
+    ...lostSettings(view, steps),
+    ...replicaDangers(view, steps),
   ];
 }
 
 /** Only the last two followers have no quorum while the old leader restarts. */
 export const leaderReplacements = (steps: readonly Step[]): string[] =>
   steps.flatMap(({ host, operations, gates }) =>
-    (gates.some(({ kind }) => kind === 'both-vote') ? operations : []).flatMap(one =>
-      one.kind === 'sql' && one.statement.kind === 'replaceLeader'
-        ? `The FE on ${host} restarts when ${one.statement.host} becomes the leader. The cluster does not answer until it is back.`
+    (gates.some(({ kind }) => kind === 'both-vote') ? operations : []).flatMap(operation =>
+      operation.kind === 'sql' && operation.statement.kind === 'replaceLeader'
+        ? `The FE on ${host} restarts when ${operation.statement.host} becomes the leader. The cluster does not answer until it is back.`
         : [],
     ),
   );
 
 /** A patch of the same series can always be rolled back, and needs no warning. */
-function seriesChange(v: ClusterView): string[] {
-  const [from, to] = [seriesOf(pendingVersionChange(v)?.fromRelease ?? v.desired.version), seriesOf(v.desired.version)];
-  return from === to
-    ? []
-    : [
-        `The series changes from ${from} to ${to}: try that on a test cluster first${v.desired.shared_data === undefined ? ', and back up' : ''}.`,
-      ];
+function seriesChange(view: ClusterView): string[] {
+  const { version, shared_data } = view.desired;
+  const from = seriesOf(pendingVersionChange(view)?.fromRelease ?? version);
+  const to = seriesOf(version);
+  if (from === to) return [];
+
+  const backupAdvice = shared_data === undefined ? ', and back up' : '';
+  return [`The series changes from ${from} to ${to}: try that on a test cluster first${backupAdvice}.`];
 }
 
-function objectStorageDangers(v: ClusterView, steps: readonly Step[]): string[] {
-  if (v.desired.shared_data === undefined) return [];
+function objectStorageDangers(view: ClusterView, steps: readonly Step[]): string[] {
+  if (view.desired.shared_data === undefined) return [];
 
-  const has = (wanted: StepAction): boolean => steps.some(({ action }) => action === wanted);
-  const from = pendingVersionChange(v)?.fromRelease ?? v.desired.version;
+  const hasStep = (action: StepAction): boolean => steps.some(step => step.action === action);
+  const from = pendingVersionChange(view)?.fromRelease ?? view.desired.version;
+
   const dangers: string[] = [];
-  if (has('upgrade') && seriesOf(from) !== seriesOf(v.desired.version))
+  if (hasStep('upgrade') && seriesOf(from) !== seriesOf(view.desired.version))
     dangers.push(
       'The next snapshot replaces the one from before the upgrade. For a way back, stop the cluster, and copy the snapshot and the data first.',
     );
-  if (has('volume') && endpointChangeOf(v) !== null)
+  if (hasStep('volume') && endpointChangeOf(view) !== null)
     dangers.push(
       'All tables will be read from the new endpoint, and a deploy copies no object. If it is another server, stop the cluster, and copy them first.',
     );
@@ -196,9 +219,9 @@ function objectStorageDangers(v: ClusterView, steps: readonly Step[]): string[] 
 }
 
 /** Warns of running values that are not in cluster.yaml, because a restart loses them. */
-function lostSettings(v: ClusterView, steps: readonly Step[]): string[] {
+function lostSettings(view: ClusterView, steps: readonly Step[]): string[] {
   const stopped = stoppedNodes(steps.flatMap(step => step.operations));
-  return groupDrift(v, ({ is_hand_edit }, { key }) => is_hand_edit !== true && stopped.has(key)).map(
+  return groupDrift(view, ({ is_hand_edit }, { key }) => is_hand_edit !== true && stopped.has(key)).map(
     ({ name, running_value, nodesText, howToKeepValue }) =>
       `${name} = ${running_value} is not in cluster.yaml, and is lost with the restart of ${nodesText}. ${howToKeepValue}`,
   );
@@ -211,28 +234,28 @@ function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, addre
 }
 
 export function describeRemovedHosts(hosts: readonly HostTableRow[]): string[] {
-  const gone = hosts.filter(host => host.change === 'gone' && !host.hasNoNodes);
-  const drains = gone.some(({ rolesText }) => rolesText.includes('BE'))
-    ? ' BEs are drained first, which may take days.'
-    : '';
-  return gone.length === 0
-    ? []
-    : [
-        `${listed(hostsOf(gone))} ${gone.length === 1 ? 'leaves' : 'leave'} the cluster.${drains} Data stays on the machine${gone.length === 1 ? '' : 's'}.`,
-      ];
+  const removed = hosts.filter(host => host.change === 'gone' && !host.hasNoNodes);
+  if (removed.length === 0) return [];
+
+  const hasBackends = removed.some(({ rolesText }) => rolesText.includes('BE'));
+  const drains = hasBackends ? ' BEs are drained first, which may take days.' : '';
+  const isSingle = removed.length === 1;
+  return [
+    `${listed(hostsOf(removed))} ${isSingle ? 'leaves' : 'leave'} the cluster.${drains} Data stays on the machine${isSingle ? '' : 's'}.`,
+  ];
 }
 
 const hostsOf = (rows: readonly HostTableRow[]): string[] => rows.map(({ address }) => address);
 
 function releaseText(base: ClusterJson, head: ClusterJson, steps: readonly Step[]): string[] {
-  const verb = (['upgrade', 'downgrade'] as const).find(one => steps.some(step => step.action === one));
+  const verb = (['upgrade', 'downgrade'] as const).find(action => steps.some(step => step.action === action));
   return verb === undefined ? [] : [`${verb}s StarRocks from ${base.version} to ${head.version}`];
 }
 
 const addedTexts = (added: readonly HostTableRow[]): string[] =>
   [...new Set(added.map(({ rolesText }) => rolesText))].map(role => {
-    const alike = hostsOf(added.filter(host => host.rolesText === role));
-    return `adds ${listed(alike)} as ${role.replaceAll(', ', ' and ')}`;
+    const addresses = hostsOf(added.filter(host => host.rolesText === role));
+    return `adds ${listed(addresses)} as ${role.replaceAll(', ', ' and ')}`;
   });
 
 /** Longer values, such as host keys, appear only in the table of settings. */
@@ -243,18 +266,22 @@ function settingText(settings: readonly DeploySettingChange[]): string[] {
   const [first] = settings;
   if (first === undefined) return [];
   if (settings.some(({ name }) => name !== first.name)) return [`changes ${listed(settings.map(({ name }) => name))}`];
+
   const values = ` ${first.oldValue} → ${first.newValue}`;
-  const hosts = settings.flatMap(one => one.hosts);
+  const hosts = settings.flatMap(setting => setting.hosts);
   const where = hosts.length === 0 ? '' : ` on ${listed(hosts)}`;
-  return [`changes ${first.name}${settings.length === 1 && values.length <= LONGEST_VALUES ? values : ''}${where}`];
+  const showsValues = settings.length === 1 && values.length <= LONGEST_VALUES;
+  return [`changes ${first.name}${showsValues ? values : ''}${where}`];
 }
 
 function toolTexts(steps: readonly Step[]): string[] {
-  const [proxies, monitors] = [true, false].map(are => steps.filter(({ service }) => isProxy(service ?? '') === are));
-  const hosts = (some: readonly Step[] = []): string => listed(some.flatMap(({ host }) => host ?? []));
+  const proxies = steps.filter(({ service }) => isProxy(service ?? ''));
+  const monitors = steps.filter(step => !proxies.includes(step));
+  const hostsText = (group: readonly Step[]): string => listed(group.flatMap(({ host }) => host ?? []));
+
   return [
-    ...(monitors?.length ? [`changes the monitoring on ${hosts(monitors)}`] : []),
-    ...(proxies?.length ? [`changes the client proxy on ${hosts(proxies)}`] : []),
+    ...(monitors.length > 0 ? [`changes the monitoring on ${hostsText(monitors)}`] : []),
+    ...(proxies.length > 0 ? [`changes the client proxy on ${hostsText(proxies)}`] : []),
   ];
 }
 
@@ -264,22 +291,24 @@ function stepsOfStayingNodes(steps: readonly Step[]): Step[] {
   return steps.filter(step => !leaving.some(({ host, service }) => host === step.host && service === step.service));
 }
 
-/** Nodes that are added, removed, converted, stopped or started on machines that stay. */
+/** Returns clauses about the nodes that are added, removed, converted, stopped or started on machines that stay. */
 function nodeTexts(steps: readonly Step[]): string[] {
   const nodes = (...actions: StepAction[]): string[] =>
     steps.filter(step => actions.includes(step.action)).map(step => `${step.service} on ${step.host}`);
-  const [converted, removed] = [nodes('convert'), nodes('remove', 'drop')];
-  const others = (names: readonly string[]): string[] => names.filter(name => !converted.includes(name));
+  const converted = nodes('convert');
+  const unconverted = (names: readonly string[]): string[] => names.filter(name => !converted.includes(name));
+
   const clause = (verb: string, names: readonly string[], after = ''): string[] =>
     names.length === 0 ? [] : [`${verb} ${listed(names)}${after}`];
   const counts = (verb: string, action: StepAction, after = ''): string[] => {
-    const all = stepsOfStayingNodes(steps).filter(step => step.action === action);
-    return all.length === 0 ? [] : [`${verb} ${nodesOf(all)}${after}`];
+    const matching = stepsOfStayingNodes(steps).filter(step => step.action === action);
+    return matching.length === 0 ? [] : [`${verb} ${nodesOf(matching)}${after}`];
   };
+
   return [
     ...clause('stops', converted, ` to change ${converted.length === 1 ? 'its role' : 'their roles'}`),
-    ...clause('adds', others(nodes('join', 'add', 'register'))),
-    ...clause('takes', others(removed), ' out'),
+    ...clause('adds', unconverted(nodes('join', 'add', 'register'))),
+    ...clause('takes', unconverted(nodes('remove', 'drop')), ' out'),
     ...clause('keeps', nodes('undrain')),
     ...clause('moves the data of', nodes('rejoin'), ' aside, and lets it copy everything from the others'),
     ...clause('moves the data of', nodes('aside', 'clear'), ' aside'),
@@ -296,10 +325,11 @@ const liveText = (steps: readonly Step[]): string[] =>
     reason => `sets ${reason} live on ${nodesOf(steps.filter(step => step.reason === reason))}`,
   );
 
-const sqlTexts = (all: readonly Step[]): string[] =>
+const sqlTexts = (allSteps: readonly Step[]): string[] =>
   sqlReconcilers.flatMap(([action, entry]) => {
-    const steps = all.filter(step => step.action === action);
+    const steps = allSteps.filter(step => step.action === action);
     if (steps.length === 0) return [];
+
     const reasons = steps.map(({ reason }) => reason).join(', ');
     return entry.headline?.({ reasonsText: reasons, hostsText: listed(steps.flatMap(({ host }) => host ?? [])) }) ?? [];
   });
@@ -333,28 +363,30 @@ function reasonOf(steps: readonly Step[]): string {
   return isChange && (reasons.length === 1 || text.length <= LONGEST_REASONS) ? ` (${text})` : '';
 }
 
-const listed = (names: readonly string[]): string => abbreviateList([...new Set(names)], SHOWN);
+const listed = (names: readonly string[]): string => abbreviateList([...new Set(names)], MAX_LISTED_NAMES);
 
-/**
- * Returns `moves the data of 3 BEs to /data1/be, one at a time, about 40 min`; [] if no data moves.
- * @param nodesOf counts the nodes of steps: `3 BEs`
- */
-function dataMoveClauses(steps: readonly Step[], nodesOf: (steps: readonly Step[]) => string): string[] {
+/** Returns `moves the data of 3 BEs to /data1/be, one at a time, about 40 min`; [] if no data moves. */
+function dataMoveClauses(steps: readonly Step[]): string[] {
   const moves = steps.flatMap(step =>
-    step.operations.flatMap(one => (one.kind === 'moveData' ? [{ step, folders: one.folders }] : [])),
+    step.operations.flatMap(operation => (operation.kind === 'moveData' ? [{ step, folders: operation.folders }] : [])),
   );
   if (moves.length === 0) return [];
+
   const moving = moves.map(({ step }) => step);
   const seconds = [...steps.filter(({ action }) => action === 'copy'), ...moving]
     .map(expectedSeconds)
-    .reduce((sum, one) => sum + one, 0);
+    .reduce((sum, estimate) => sum + estimate, 0);
+
   const [folder, ...others] = new Set(moves.flatMap(({ folders }) => folders.map(({ newFolder }) => newFolder)));
   const where = others.length === 0 ? folder : `${folder} and ${others.length} more`;
   // Without the size of the data, nobody knows how long its copy takes.
-  const isKnown = steps.some(step => step.operations.some(one => one.kind === 'copyData' && (one.bytes ?? 0) > 0));
-  return [
-    `moves the data of ${nodesOf(moving)} to ${where}${moves.length === 1 ? '' : ', one at a time'}${isKnown ? `, about ${roughDuration(seconds)}` : ''}`,
-  ];
+  const isSizeKnown = steps
+    .flatMap(({ operations }) => operations)
+    .some(operation => operation.kind === 'copyData' && (operation.bytes ?? 0) > 0);
+  const duration = isSizeKnown ? `, about ${roughDuration(seconds)}` : '';
+  const pace = moves.length === 1 ? '' : ', one at a time';
+
+  return [`moves the data of ${nodesOf(moving)} to ${where}${pace}${duration}`];
 }
 
 const SHOWN_FOLDERS = 3;
@@ -367,21 +399,22 @@ export function describeDataFolders(
 ): string[] {
   const storing = hosts.flatMap(storageOf);
   if (storing.length === 0) return [];
+
   const disks = storing.flatMap(({ address, path }) => {
     const machine = machineAt(address);
     // The data does not go to the disk that is there while its own is not mounted.
     return machine?.unmounted_folders?.includes(path) ? [] : (machine?.disks.find(disk => disk.path === path) ?? []);
   });
+
   const folders = [...new Set(storing.map(({ folder }) => folder))];
   const mounts = new Set(disks.flatMap(({ mount_point }) => mount_point ?? []));
-  const where = [...mounts].map(mount => (mount === '/' ? 'the root disk' : `the disk of ${mount}`));
-  const on = where.length === 0 ? '' : `, on ${abbreviateList(where, SHOWN_FOLDERS)}`;
-  const room =
-    disks.length === 0
-      ? ''
-      : ` (${Math.floor(Math.min(...disks.map(({ free_bytes }) => free_bytes)) / GB)} GB free, or more)`;
+  const diskNames = [...mounts].map(mount => (mount === '/' ? 'the root disk' : `the disk of ${mount}`));
+  const onDisks = diskNames.length === 0 ? '' : `, on ${abbreviateList(diskNames, SHOWN_FOLDERS)}`;
+  const leastFreeBytes = Math.min(...disks.map(({ free_bytes }) => free_bytes));
+  const room = disks.length === 0 ? '' : ` (${Math.floor(leastFreeBytes / GB)} GB free, or more)`;
+
   return [
-    `Data goes to ${abbreviateList(folders, SHOWN_FOLDERS)}${on}${room}. Moving it later means copying all of it.`,
+    `Data goes to ${abbreviateList(folders, SHOWN_FOLDERS)}${onDisks}${room}. Moving it later means copying all of it.`,
   ];
 }
 

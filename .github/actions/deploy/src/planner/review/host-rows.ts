@@ -13,20 +13,21 @@ export interface HostTableRow {
   readonly hasNoNodes: boolean;
   /** The ports of the machine's services as text, such as `FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070`. */
   readonly portsText: string;
-  /** One clause for each step on this machine. */
+  /** A clause for each step on this machine. */
   readonly stepClauses: readonly string[];
 }
 
 export function hostTableRows(base: ClusterJson | null, head: ClusterJson, steps: readonly Step[]): HostTableRow[] {
-  const before = new Map(base?.hosts.map(host => [host.address, host]));
+  const addressesBefore = new Set(base?.hosts.map(({ address }) => address));
   const rows = head.hosts.map(host => {
-    const what = whatHappens(steps, host.address);
-    const isNew = !before.has(host.address);
-    const change = isNew ? 'new' : host.maintenance ? 'maintenance' : what.length > 0 ? 'changed' : 'unchanged';
-    return rowOf(host, change, what);
+    const clauses = stepClausesOf(steps, host.address);
+    if (!addressesBefore.has(host.address)) return rowOf(host, 'new', clauses);
+    if (host.maintenance) return rowOf(host, 'maintenance', clauses);
+    return rowOf(host, clauses.length > 0 ? 'changed' : 'unchanged', clauses);
   });
-  const gone = (base?.hosts ?? []).filter(host => !head.hosts.some(one => one.address === host.address));
-  return [...rows, ...gone.map(host => rowOf(host, 'gone', whatHappens(steps, host.address)))];
+
+  const removed = (base?.hosts ?? []).filter(host => !head.hosts.some(({ address }) => address === host.address));
+  return [...rows, ...removed.map(host => rowOf(host, 'gone', stepClausesOf(steps, host.address)))];
 }
 
 function rowOf(host: CompiledHost, change: HostChange, stepClauses: readonly string[]): HostTableRow {
@@ -40,7 +41,7 @@ function rowOf(host: CompiledHost, change: HostChange, stepClauses: readonly str
   };
 }
 
-const whatHappens = (steps: readonly Step[], address: string): string[] =>
+const stepClausesOf = (steps: readonly Step[], address: string): string[] =>
   steps
     .filter(step => step.host === address && !SILENT.has(step.action))
     .map(step => `${stepTitle(step).replace(` on ${address}`, '')}: ${step.reason}`);

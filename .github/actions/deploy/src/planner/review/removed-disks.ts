@@ -12,13 +12,16 @@ import { findReachedMachine, type World } from '../world/world.ts';
 function removedFoldersOf({ address, be }: CompiledHost, world: World): string[] {
   const containers = findReachedMachine(world.hosts, address)?.containers ?? [];
   return be.flatMap(service =>
-    containers.flatMap(one => (one.service === service.name ? undeclaredStorageFolders(service, one) : [])),
+    containers.flatMap(container =>
+      container.service === service.name ? undeclaredStorageFolders(service, container) : [],
+    ),
   );
 }
 
 export function withRemovedDisksEmpty(world: World, head: ClusterJson): World {
   const hosts = head.hosts.flatMap(host => {
-    const [answer, undeclared_empty_folders] = [world.hosts[host.address], removedFoldersOf(host, world)];
+    const answer = world.hosts[host.address];
+    const undeclared_empty_folders = removedFoldersOf(host, world);
     if (answer === undefined || undeclared_empty_folders.length === 0) return [];
     return [[host.address, mapKnown(answer, machine => ({ ...machine, undeclared_empty_folders }))] as const];
   });
@@ -27,9 +30,9 @@ export function withRemovedDisksEmpty(world: World, head: ClusterJson): World {
 
 export function removedDisksWarning(world: World, head: ClusterJson): string[] {
   const places = head.hosts.flatMap(host => removedFoldersOf(host, world).map(path => `${path} on ${host.address}`));
-  return places.length === 0
-    ? []
-    : [
-        `The deploy refuses to remove a disk that holds tablets. Only the machine can tell: ${abbreviateList(places, 2)}.`,
-      ];
+  if (places.length === 0) return [];
+
+  return [
+    `The deploy refuses to remove a disk that holds tablets. Only the machine can tell: ${abbreviateList(places, 2)}.`,
+  ];
 }

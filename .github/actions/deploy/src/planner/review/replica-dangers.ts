@@ -6,11 +6,11 @@ import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspre
 import type { Step } from '../world/step.ts';
 
 /** Warns of tables that suffer from these steps, or slow them down. */
-export function replicaDangers(v: ClusterView, steps: readonly Step[]): string[] {
+export function replicaDangers(view: ClusterView, steps: readonly Step[]): string[] {
   const stopsBackends = steps.some(({ gates }) => gates.some(({ kind }) => kind === 'replicas-without'));
   return [
-    ...(stopsBackends ? [...unreadReplicas(v), ...singleReplicas(v), ...narrowedWaves(v)] : []),
-    ...newLabels(v, steps),
+    ...(stopsBackends ? [...unreadReplicas(view), ...singleReplicas(view), ...narrowedWaves(view)] : []),
+    ...newLabels(view, steps),
   ];
 }
 
@@ -26,8 +26,8 @@ function singleReplicas({ world: { table_replication } }: ClusterView): string[]
     : [`A table with one replica is unavailable while its BE is down: ${abbreviateList(tables, 3)}.`];
 }
 
-function narrowedWaves(v: ClusterView): string[] {
-  const advice = (v.desired.max_unavailable ?? 1) > 1 ? unspreadTableAdvice(v) : [];
+function narrowedWaves(view: ClusterView): string[] {
+  const advice = (view.desired.max_unavailable ?? 1) > 1 ? unspreadTableAdvice(view) : [];
   return advice.length === 0
     ? []
     : [['Fewer BEs may stop together than `max_unavailable` allows.', ...advice].join(' ')];
@@ -38,6 +38,7 @@ function newLabels({ rows, backends }: ClusterView, steps: readonly Step[]): str
   const locations = backends.flatMap(({ host }) => host.location ?? []);
   const hadNone = rows !== null && rows.backends.length > 0 && rows.backends.every(row => row.location === '');
   if (!hadNone || locations.length === 0 || steps.every(({ action }) => action !== 'label')) return [];
+
   return [
     `Existing tables ignore the new labels. Spread each with \`ALTER TABLE … SET ${spreadingProperty(locations)}\`. Colocated tables cannot be spread.`,
   ];

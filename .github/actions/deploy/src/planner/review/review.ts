@@ -47,13 +47,17 @@ function healthyWorldOf(base: ClusterJson): World {
  */
 export function simulateClusterAtBaseCommit(base: ClusterJson | null, head: ClusterJson): World {
   if (base === null) return withMaintenance(head, worldOfEmptyMachines(head));
+
   const before = asSeenByHead(head, base, healthyWorldOf(base));
-  const fresh = knownValue(emptyObservedMachine(Number.POSITIVE_INFINITY));
+  const emptyMachine = knownValue(emptyObservedMachine(Number.POSITIVE_INFINITY));
   const leaving = removedServicesByHost(base, head);
   const addresses = new Set([...head.hosts, ...leaving].map(host => host.address));
-  const hosts = [...addresses].map(address => [address, before.hosts[address] ?? fresh]);
+  const hosts = [...addresses].map(address => [address, before.hosts[address] ?? emptyMachine]);
   const world = withMaintenance(head, { ...before, leaving_hosts: leaving, hosts: Object.fromEntries(hosts) });
-  const canAsk = frontendsToAsk(head, world.hosts).some(one => hasFrontend(findReachedMachine(world.hosts, one)));
+
+  const canAsk = frontendsToAsk(head, world.hosts).some(address =>
+    hasFrontend(findReachedMachine(world.hosts, address)),
+  );
   return canAsk || head.cluster !== base.cluster ? world : withoutMembers(head, world);
 }
 
@@ -87,6 +91,7 @@ function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World
     ];
   });
   const marked = { ...world, hosts: Object.fromEntries(hosts) };
+
   if (!world.cluster.known) return marked;
   if (head.fe_ports.query_port !== base.fe_ports.query_port) {
     const silent = base.hosts.flatMap(({ address, fe }) =>
@@ -95,6 +100,7 @@ function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World
     const cluster = unknownWithReason(`no FE answers on query_port ${head.fe_ports.query_port}`);
     return { ...marked, cluster, node_answers: { ...world.node_answers, ...Object.fromEntries(silent) } };
   }
+
   const raw = { HttpPort: String(base.fe_ports.http_port) };
   const frontends = world.cluster.value.frontends.map(row => ({ ...row, raw_columns: raw }));
   return withSqlStateOfBaseCommit(
@@ -123,12 +129,14 @@ function withLikelyReplicas(world: World, { max_unavailable = 1, default_replica
 /** Returns the hosts of `before`, each with only those services that `after` no longer declares. */
 export function removedServicesByHost(before: ClusterJson, after: ClusterJson): CompiledHost[] {
   return before.hosts.flatMap(host => {
-    const now = after.hosts.find(one => one.address === host.address);
-    const stays = new Set(now === undefined ? [] : nodeServicesOf(now).map(one => one.name));
-    const fe = host.fe === null || stays.has(host.fe.name) ? null : host.fe;
-    const be = host.be.filter(one => !stays.has(one.name));
-    const watched = now === undefined && host.tools !== undefined;
-    return fe === null && be.length === 0 && !watched ? [] : [asLeavingHost(host, now, { fe, be })];
+    const hostAfter = after.hosts.find(({ address }) => address === host.address);
+    const stayingNames = new Set(hostAfter === undefined ? [] : nodeServicesOf(hostAfter).map(({ name }) => name));
+    const fe = host.fe === null || stayingNames.has(host.fe.name) ? null : host.fe;
+    const be = host.be.filter(({ name }) => !stayingNames.has(name));
+
+    const leavesWithTools = hostAfter === undefined && host.tools !== undefined;
+    const losesService = fe !== null || be.length > 0 || leavesWithTools;
+    return losesService ? [asLeavingHost(host, hostAfter, { fe, be })] : [];
   });
 }
 
@@ -179,69 +187,65 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
   const atBase = withRemovedDisksEmpty(simulateClusterAtBaseCommit(base, head), head);
   const world = withLikelyReplicas(withSettings(atBase, sides), head);
   const plan = makeLockablePlan(head, world, FULL_DEPLOY);
+
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
   // a problem. E_OUTAGE does not, because a person may allow the outage.
-  const never = plan.postponed.filter(({ code }) => code !== 'E_OUTAGE');
-  const problems = [...plan.problems, ...never];
-  const postponed = plan.postponed.filter(one => !never.includes(one));
-  const impact = availabilityImpactPerWave(head, plan);
-  const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
+  const problems = [...plan.problems, ...plan.postponed.filter(({ code }) => code !== 'E_OUTAGE')];
+  const postponed = plan.postponed.filter(({ code }) => code === 'E_OUTAGE');
+  const isAccepted = problems.length === 0;
+
+  const impacts = availabilityImpactPerWave(head, plan);
+  const waves = plan.waves.map(({ title, steps }, index) => ({ title, steps, impact: impacts[index] ?? null }));
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = hostTableRows(base, head, steps);
-  const changes = fileChanges(baseTextsByPath, headTextsByPath);
   const settings = deploySettingChanges(base, head);
-  const left = problems.length + postponed.length;
-  const later = describeChangesAtNextRestart(sides);
-  const idle = waves.length === 0 && left === 0 && hosts.every(host => host.change !== 'gone');
+
+  const clauses = [
+    isAccepted ? planHeadline(base, head, steps, { settings, hostKeyChangeCount: trust.length }) : '',
+    describeChangesAtNextRestart(sides),
+    postponed.length === 0 ? '' : `leaves ${plural(postponed.length, 'change')} for later`,
+  ];
+  const touchesNoMachine =
+    waves.length === 0 && isAccepted && postponed.length === 0 && hosts.every(host => host.change !== 'gone');
+
   return {
     // If a pull request renames the cluster, use the old name: it identifies the existing review comment.
     clusterName: base?.cluster ?? head.cluster,
-    headline:
-      problems.length > 0
-        ? refused(problems)
-        : [
-            planHeadline(base, head, hosts, steps, {
-              settings,
-              hostKeyChangeCount: trust.length,
-            }),
-            ...(later === '' ? [] : [later]),
-            ...(postponed.length === 0 ? [] : [`leaves ${plural(postponed.length, 'change')} for later`]),
-          ].join('; '),
-    changesNothing: idle && settings.length === 0 && trust.length === 0,
+    headline: isAccepted ? clauses.filter(clause => clause !== '').join('; ') : refusalHeadline(problems),
+    changesNothing: touchesNoMachine && settings.length === 0 && trust.length === 0,
     hosts,
     waves,
     memberChanges: expectedMemberChanges(world, plan.worldAfter),
     timeline: planTimeline(plan.waves),
     dangers: [
       ...trust,
-      ...(problems.length === 0 ? restartWindowNotice(head, world) : []),
+      ...(isAccepted ? restartWindowNotice(head, world) : []),
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),
       ...rootPasswordWarning(sides),
-      ...(problems.length === 0
-        ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world, steps)]
-        : []),
-      ...dangers(waves, hosts),
+      ...(isAccepted ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world, steps)] : []),
+      ...removalWarnings(waves, hosts),
       ...rolloutDangers(head, world, plan.waves),
       ...unknownSeriesWarning(head, world, steps),
     ],
     problems,
     postponed,
     settingChanges: settings,
-    fileChanges: changes,
+    fileChanges: fileChanges(baseTextsByPath, headTextsByPath),
     planDigest: plan.digest,
   };
 }
 
 function withSettings(world: World, { head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): World {
-  const from = (files: BaseAndHeadConfigs['headTextsByPath']) => (address: string, path: string) =>
+  const readerOf = (files: BaseAndHeadConfigs['headTextsByPath']) => (address: string, path: string) =>
     files.get(`${generatedHostFolderPath(address)}/${path}`);
   const texts = {
-    declaredText: from(headTextsByPath),
-    deployedText: from(baseTextsByPath),
+    declaredText: readerOf(headTextsByPath),
+    deployedText: readerOf(baseTextsByPath),
     recordedDigests: parseDigestsFile(headTextsByPath.get(DIGESTS_FILE) ?? ''),
   };
+
   return {
     ...world,
     change_texts_by_conf: confChangesByFile(baseTextsByPath, headTextsByPath),
@@ -261,34 +265,35 @@ function withSettings(world: World, { head, baseTextsByPath, headTextsByPath }: 
 /** Adds a reason for a refusal that the compiled files do not show. */
 export function withRefusal(review: Review, problem: Problem): Review {
   const problems = [...review.problems, problem];
-  return { ...review, headline: refused(problems), changesNothing: false, problems };
+  return { ...review, headline: refusalHeadline(problems), changesNothing: false, problems };
 }
 
-const refused = ([first, ...others]: readonly Problem[]): string =>
+const refusalHeadline = ([first, ...others]: readonly Problem[]): string =>
   `would be refused: ${first?.message.replace(/\.$/, '')}${others.length === 0 ? '' : `, and ${others.length} more`}`;
 
 /** A review cannot see the tables, so it names none. */
-const raisedDefaultWarning = (
-  base: ClusterJson | null,
-  { default_replication_num: replicas }: ClusterJson,
-): string[] =>
-  base !== null && base.default_replication_num < replicas
-    ? [
-        `Only new tables get ${replicas} replicas. The deploy names the others, and prints the statements that raise them.`,
-      ]
-    : [];
+function raisedDefaultWarning(base: ClusterJson | null, { default_replication_num: replicas }: ClusterJson): string[] {
+  if (base === null || base.default_replication_num >= replicas) return [];
 
-function dangers(waves: readonly WaveWithImpact[], hosts: readonly HostTableRow[]): string[] {
-  const steps = waves.flatMap(wave => wave.steps);
-  const away = new Set(hosts.filter(host => host.change === 'gone').map(host => host.address));
-  const drained = steps.filter(step => step.action === 'drain' && step.host !== null && !away.has(step.host));
-  const drains =
-    drained.length === 0
-      ? []
-      : [
-          `${drained.map(step => `${step.service} on ${step.host}`).join(', ')} will be taken out once their tablets are on other BEs, which may take days.`,
-        ];
-  return [...describeRemovedHosts(hosts), ...drains];
+  return [
+    `Only new tables get ${replicas} replicas. The deploy names the others, and prints the statements that raise them.`,
+  ];
+}
+
+/** Warns of the machines that leave, and of the BEs that are drained on machines that stay. */
+function removalWarnings(waves: readonly WaveWithImpact[], hosts: readonly HostTableRow[]): string[] {
+  const removedAddresses = new Set(hosts.filter(host => host.change === 'gone').map(host => host.address));
+  const drainedNodes = waves
+    .flatMap(wave => wave.steps)
+    .filter(({ action, host }) => action === 'drain' && host !== null && !removedAddresses.has(host))
+    .map(({ service, host }) => `${service} on ${host}`);
+
+  const warnings = describeRemovedHosts(hosts);
+  if (drainedNodes.length > 0)
+    warnings.push(
+      `${drainedNodes.join(', ')} will be taken out once their tablets are on other BEs, which may take days.`,
+    );
+  return warnings;
 }
 
 /**
@@ -298,24 +303,28 @@ function dangers(waves: readonly WaveWithImpact[], hosts: readonly HostTableRow[
  */
 function describeChangesAtNextRestart({ base, head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): string {
   if (base === null) return '';
+
   const changes = containerChangesSince(baseTextsByPath);
-  const before = digestsOf(base);
-  const changed = (address: string, path: string): boolean =>
+  const digestsBefore = digestsOf(base);
+  const hasChanged = (address: string, path: string): boolean =>
     withoutComments(baseTextsByPath, address, path) !== withoutComments(headTextsByPath, address, path);
   const { frontends, backends } = servicePlacementsOf(head.hosts);
   const waiting = [...frontends, ...backends].filter(
     ({ key, host, service }) =>
-      before.get(key) === service.digest &&
-      host.files.some(file => file.service === service.name && changed(host.address, file.path)),
+      digestsBefore.get(key) === service.digest &&
+      host.files.some(file => file.service === service.name && hasChanged(host.address, file.path)),
   );
+
   const parts = (['fe', 'be'] as const).flatMap(kind => {
     const services = waiting.flatMap(({ service }) => (service.kind === kind ? service.name : []));
-    const brings = changes.filter(change => change.kind === kind).map(change => change.benefit);
-    if (services.length === 0 || brings.length === 0) return [];
+    const benefits = changes.filter(change => change.kind === kind).map(change => change.benefit);
+    if (services.length === 0 || benefits.length === 0) return [];
+
     // A longer list would push the end of the sentence off the screen.
-    const what = brings.length > 2 ? plural(brings.length, 'change') : brings.join(' and ');
-    return [`${countNodesByNoun(services)} ${services.length === 1 ? 'takes' : 'take'} over ${what}`];
+    const benefitsText = benefits.length > 2 ? plural(benefits.length, 'change') : benefits.join(' and ');
+    return [`${countNodesByNoun(services)} ${services.length === 1 ? 'takes' : 'take'} over ${benefitsText}`];
   });
+
   return parts.length === 0 ? '' : `${parts.join(', ')} at ${waiting.length === 1 ? 'its' : 'their'} next restart`;
 }
 
@@ -337,6 +346,7 @@ const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
  */
 function booleanSpellingWarnings({ head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): string[] {
   if (baseTextsByPath.has(DIGESTS_FILE)) return [];
+
   const sentences = head.hosts.flatMap(({ address }) => {
     const path = `${generatedHostFolderPath(address)}/docker-compose.yml`;
     return [...(headTextsByPath.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
@@ -358,9 +368,9 @@ function rootPasswordWarning({ base, head, baseTextsByPath }: BaseAndHeadConfigs
   const isUpdateFromBefore = [...baseTextsByPath].some(
     ([path, text]) => path.endsWith('/fe-entrypoint.sh') && !text.includes('/started.'),
   );
-  return isUpdateFromBefore
-    ? [
-        `If root has no password, the deploy gives it that of ${head.user}. First change the programs that log in as root without one.`,
-      ]
-    : [];
+  if (!isUpdateFromBefore) return [];
+
+  return [
+    `If root has no password, the deploy gives it that of ${head.user}. First change the programs that log in as root without one.`,
+  ];
 }

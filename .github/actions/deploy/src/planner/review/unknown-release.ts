@@ -23,8 +23,8 @@ export const unknownReleaseDangers = (view: ClusterView, steps: readonly Step[])
 export function unknownSeriesWarning(head: ClusterJson, world: World, steps: readonly Step[]): string[] {
   if (!isOfUnknownSeries(head.version) || steps.length === 0) return [];
 
-  const isSaid = upgradeWarnings(head, world).length + restartForSettingDangers(head, world, steps).length > 0;
-  return isSaid ? [] : newerPatchOrEndOfLifeNotice(head.version);
+  const isMentioned = upgradeWarnings(head, world).length + restartForSettingDangers(head, world, steps).length > 0;
+  return isMentioned ? [] : newerPatchOrEndOfLifeNotice(head.version);
 }
 
 function overruledRollbackDangers(view: ClusterView, steps: readonly Step[]): string[] {
