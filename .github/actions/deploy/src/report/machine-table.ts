@@ -1,18 +1,15 @@
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Assessment } from '../diagnose/assessment/assessment.ts';
-import type { MachineState, NodeCount } from '../diagnose/assessment/machine-states.ts';
+import {
+  isMachineDown,
+  type MachineState,
+  type NodeCount,
+  nodeCountsOf,
+} from '../diagnose/assessment/machine-states.ts';
 import type { MachineFailureSeverity } from '../diagnose/assessment/next-failure.ts';
 import { addressRanges } from './addresses.ts';
 import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
-
-/** Returns the BEs and the CNs of a machine. */
-const nodeCounts = ({ nodes, compute_nodes }: MachineState): NodeCount[] =>
-  [nodes, compute_nodes].flatMap(count => count ?? []);
-
-/** Whether no node of the machine is known to run. */
-export const isMachineDown = (machine: MachineState): boolean =>
-  [null, 'down', 'unknown'].includes(machine.fe) && nodeCounts(machine).every(({ alive }) => alive === 0);
 
 interface TableContent {
   readonly machines?: readonly MachineState[];
@@ -38,7 +35,7 @@ export function machineTable(
 
   const groups = groupMachines(machines);
   const rows = groups.map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
-  const kinds = new Set(machines.flatMap(nodeCounts).map(({ kind }) => kind));
+  const kinds = new Set(machines.flatMap(nodeCountsOf).map(({ kind }) => kind));
   const header = kinds.has('CN') && !kinds.has('BE') ? HEADER.with(HEADER.indexOf('BE'), 'CN') : HEADER;
 
   // The last column has no width of its own: it wraps in the rest of the page.
@@ -89,7 +86,7 @@ function cellsOf(group: MachineGroup): string[] {
   return [
     truncateToWidth(escapeControlCharacters(addressesText(group.map(({ address }) => address))), LONGEST_NAME),
     fe === 'down' ? down : (fe ?? ''),
-    nodeCounts(group[0])
+    nodeCountsOf(group[0])
       .map(count => countText(count, down))
       .join(' + '),
     releases.join(' ') || '?',

@@ -4,6 +4,7 @@ import { metadataObstacle } from '#compiler/releases/upgrade-path.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import { areAllFrontendsDown } from '../diagnose/assessment/machine-states.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
@@ -207,8 +208,7 @@ function unexplainedFindingNotes(report: RunReport): Note[] {
 
   // If the FEs lost their quorum or were all stopped, that diagnosis explains the missing leader, so it needs no note.
   const areFrontendsStopped =
-    diagnoses.some(({ code }) => code === 'D_STOPPED') &&
-    machines?.every(({ fe }) => fe === null || fe === 'down') === true;
+    diagnoses.some(({ code }) => code === 'D_STOPPED') && machines !== undefined && areAllFrontendsDown(machines);
   const isLeaderExplained = areFrontendsStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
 
   const findings = ownFindings(report)

@@ -3,11 +3,11 @@ import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/diagn
 import type { HealthLevel } from '#compiler/health/health-check.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
+import { isMachineDown } from '../diagnose/assessment/machine-states.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { isHealthTrouble } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
-import { isMachineDown } from './machine-table.ts';
 import { affectedHostsText, noteFromDeviation, splitNodeKey } from './note.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport } from './run-report.ts';
 

@@ -41,6 +41,17 @@ export interface MachineState {
   readonly maintenance?: true;
 }
 
+/** Returns the BEs and the CNs of a machine. */
+export const nodeCountsOf = ({ nodes, compute_nodes }: MachineState): NodeCount[] =>
+  [nodes, compute_nodes].flatMap(count => count ?? []);
+
+/** Whether no node of the machine is known to run. */
+export const isMachineDown = (machine: MachineState): boolean =>
+  [null, 'down', 'unknown'].includes(machine.fe) && nodeCountsOf(machine).every(({ alive }) => alive === 0);
+
+export const areAllFrontendsDown = (machines: readonly MachineState[]): boolean =>
+  machines.every(({ fe }) => fe === null || fe === 'down');
+
 /** Returns a state for each machine. Machines with an FE come first, and each group is sorted by address. */
 export function machineStates(facts: AssessmentFacts, now: ClientEffects): MachineState[] {
   const declared = allMembers(facts).filter(({ isDeclared }) => isDeclared);
