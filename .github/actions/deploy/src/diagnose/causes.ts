@@ -87,6 +87,9 @@ export interface KnownCause {
   readonly advice: Advice | ((evidence: NodeEvidence) => Advice);
 }
 
+export const adviceOfCause = ({ advice }: KnownCause, evidence: NodeEvidence): Advice =>
+  typeof advice === 'function' ? advice(evidence) : advice;
+
 /**
  * Builds a `KnownCause` from a requirement on machines (`condition`), so that a diagnosis gives the same explanation
  * and fix as the `doctor` command and a deploy.

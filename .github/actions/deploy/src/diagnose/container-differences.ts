@@ -130,7 +130,7 @@ const maskedValue = (key: string, conf: ReadonlyMap<string, string>): string =>
  * Returns the JVM options that an existing node's conf has and the compiled conf lacks, such as those for Kerberos,
  * agents and opened packages. Leaves out the heap size of an FE, and options that can be dropped without harm.
  */
-export function extraJvmOptions(
+function extraJvmOptions(
   kind: 'fe' | 'be',
   compiled: ReadonlyMap<string, string>,
   existing: ReadonlyMap<string, string>,

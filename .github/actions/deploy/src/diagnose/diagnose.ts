@@ -55,7 +55,7 @@ import type { CalledLost } from '../planner/world/recovery/surviving-metadata.ts
 import type { Refusal } from '../planner/world/refusal.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/observation/probe.ts';
-import { KNOWN_CAUSES, LOGS } from './causes.ts';
+import { adviceOfCause, KNOWN_CAUSES, LOGS } from './causes.ts';
 import { adviceOfDiagnosis, asTodo, type Diagnosis } from './diagnosis.ts';
 import { collectNodeEvidence, type NodeEvidence, unhealthyNodes } from './evidence.ts';
 import { firstLogError } from './logs.ts';
@@ -309,10 +309,11 @@ function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
   if (isNewNode(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
 
-  const matching = KNOWN_CAUSES.flatMap(({ code, symptom, cause, advice }): Diagnosis[] => {
+  const matching = KNOWN_CAUSES.flatMap((knownCause): Diagnosis[] => {
+    const { code, symptom, cause } = knownCause;
     const seen = symptom(evidence);
     if (seen === null) return [];
-    return [{ node: node.key, code, seen, cause, ...asTodo(typeof advice === 'function' ? advice(evidence) : advice) }];
+    return [{ node: node.key, code, seen, cause, ...asTodo(adviceOfCause(knownCause, evidence)) }];
   });
 
   const isBroken = matching.some(({ code }) => code === 'D_CRASHES' || isOwnFault(code));

@@ -50,9 +50,10 @@ export const linesSinceLastSuccessfulStart = (lines: readonly string[]): string[
 
 /** Returns the last line that matches, short enough for a table. */
 export function lastMatchingLine(text: string, sign: RegExp): string | null {
-  const line = text.split('\n').findLast(candidate => sign.test(candidate));
-  return line === undefined ? null : line.trim().slice(0, 300);
+  return quotedLine(text.split('\n').findLast(line => sign.test(line)));
 }
+
+const quotedLine = (line: string | undefined): string | null => line?.trim().slice(0, 300) ?? null;
 
 /** Matches the prefix that a BE or an FE writes before each log message: time, thread and source location. */
 const STAMP = /\b[IWEF]\d{4,8} [\d:.]+ +(?:\d+ )?\S+:\d+\] |\b\d{4}-\d\d-\d\d \S+ [A-Z]{4,5} \([^[]*\) \[[^\]]*\] /;
@@ -177,14 +178,10 @@ export function shortenProblemDetail(detail: readonly string[]): readonly string
 }
 
 /** Returns the first error of the last start that failed; null if there is none. */
-export function firstLogError(text: string): string | null {
-  const line = lastTroubledStart(text).find(isErrorLine);
-  return line === undefined ? null : line.trim().slice(0, 300);
-}
+export const firstLogError = (text: string): string | null => quotedLine(lastTroubledStart(text).find(isErrorLine));
 
 /** Returns the last error of a log; null if there is none. */
-export const lastLogError = (text: string): string | null =>
-  cleanLogLines(text).findLast(isErrorLine)?.trim().slice(0, 300) ?? null;
+export const lastLogError = (text: string): string | null => quotedLine(cleanLogLines(text).findLast(isErrorLine));
 
 /**
  * Matches the log messages of exits that also happen in a healthy cluster, after which the container's next start may

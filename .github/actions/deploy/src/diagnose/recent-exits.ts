@@ -5,7 +5,7 @@ import { LACK_OF_MEMORY, RECENT_EXIT_MS } from '#compiler/health/crash-checks.ts
 import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
 import { isContainerRunning } from '../planner/world/nodes/node-state.ts';
 import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/observation/probe.ts';
-import { KNOWN_CAUSES } from './causes.ts';
+import { adviceOfCause, KNOWN_CAUSES } from './causes.ts';
 import { collectNodeEvidence } from './evidence.ts';
 import { lastLogError, withoutLogPrefix } from './logs.ts';
 
@@ -48,13 +48,13 @@ export function describeExit(view: ClusterView, node: ClusterNode, answers: Read
 
   const evidence = collectNodeEvidence(view, node, answers);
   const log = evidence.logSinceLastUp;
-  for (const { symptom, cause, advice } of KNOWN_CAUSES) {
-    const seen = symptom(evidence);
+  for (const knownCause of KNOWN_CAUSES) {
+    const seen = knownCause.symptom(evidence);
     // Other signs than lines of that log are about the process that runs now.
     if (seen === null || !log.includes(seen)) continue;
 
-    const { hint } = typeof advice === 'function' ? advice(evidence) : advice;
-    return `${exit} It had logged "${withoutLogPrefix(seen)}". ${cause} ${hint}`;
+    const { hint } = adviceOfCause(knownCause, evidence);
+    return `${exit} It had logged "${withoutLogPrefix(seen)}". ${knownCause.cause} ${hint}`;
   }
 
   const error = lastLogError(log);

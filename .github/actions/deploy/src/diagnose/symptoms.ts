@@ -60,10 +60,10 @@ export const symptomOnlyForNodeKind =
   evidence =>
     evidence.node.service.kind === kind ? sign(evidence) : null;
 
-export const machineProbeValue = ({ probeAnswer }: NodeEvidence, name: string): string =>
+const machineProbeValue = ({ probeAnswer }: NodeEvidence, name: string): string =>
   probeAnswer?.machineFacts[name] ?? '?';
 
-export const containerStateOf = ({ probeAnswer, node }: NodeEvidence) => probeAnswer?.containers[node.service.name];
+const containerStateOf = ({ probeAnswer, node }: NodeEvidence) => probeAnswer?.containers[node.service.name];
 
 /** Returns a symptom that matches Docker's error message about why the node's container could not start. */
 export const dockerErrorSymptom =

@@ -47,6 +47,8 @@ const stableIdOf = ({ kind }: Deviation): string => (kind === 'silent' ? 'dead' 
 const findingRow = (finding: Deviation): DriftRow =>
   driftRow(noteFromDeviation(finding, 'cluster'), stableIdOf(finding));
 
+const unreadFactRows = ({ findings }: RunReport): DriftRow[] => findings.filter(isUnreadFact).map(findingRow);
+
 const isDownFailure = (finding: Deviation): boolean => stableIdOf(finding) === 'dead' && finding.severity === 'error';
 
 /** Leaves out that a node does not answer, if the leader shows it as dead. */
@@ -125,8 +127,8 @@ const mayHide = (unread: DriftRow, key: string): boolean =>
   unread.stableId !== 'health-unread' || HEALTH_CHECKS.some(({ name }) => key.endsWith(` ${name}`));
 
 /** Returns the keys of the issue's earlier differences that this check could not have seen. */
-export function keysHiddenByUnreadFacts({ findings }: RunReport, before: string | null): string[] {
-  const unread = findings.filter(isUnreadFact).map(findingRow);
+export function keysHiddenByUnreadFacts(report: RunReport, before: string | null): string[] {
+  const unread = unreadFactRows(report);
   return Object.keys(readFirstSeen(before)).filter(key => unread.some(row => mayHide(row, key)));
 }
 
@@ -174,7 +176,7 @@ export function driftIssue(
 ): { readonly title: string; readonly body: string } | null {
   const differences = driftRows(report);
   // A fact that could not be read opens no issue. It keeps an open one open, and what it may hide is not gone.
-  const unread = report.findings.filter(isUnreadFact).map(findingRow);
+  const unread = unreadFactRows(report);
   if (differences.length === 0 && (before === null || unread.length === 0)) return null;
 
   const rows = report.outcome === 'converged' ? [...differences, ...unread] : differences;

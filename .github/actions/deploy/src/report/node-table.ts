@@ -1,4 +1,4 @@
-import { mysqlTable, tableWidth, truncateToWidth } from './terminal-text.ts';
+import { columnNamesOf, mysqlTable, tableWidth, truncateToWidth } from './terminal-text.ts';
 
 type Row = Readonly<Record<string, string>>;
 
@@ -39,7 +39,7 @@ export function nodeTable(
   rows: readonly Row[],
   { terminalWidth, showsAllColumns }: TableWidthLimit,
 ): string {
-  const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
+  const names = columnNamesOf(rows);
   if (showsAllColumns || !names.includes('IP')) return mysqlTable(rows);
 
   const limit = longestCell(terminalWidth);
@@ -66,8 +66,6 @@ function columnsByImportance(kind: keyof typeof PREFERRED_COLUMNS, rows: readonl
   return hasSharedAddress ? ['HeartbeatPort', ...preferred] : preferred;
 }
 
-type Rows = readonly Readonly<Record<string, string>>[];
-
 /** Columns that show whether a node is healthy, in this order. */
 const HEALTH_COLUMNS = [
   'IP',
@@ -83,16 +81,13 @@ const HEALTH_COLUMNS = [
   'Version',
 ];
 
-/** Returns the value that a column has on a healthy node. A column in which all nodes have this value is hidden. */
-const healthyValue = (name: string): string => (name === 'SystemDecommissioned' ? 'false' : '');
-
 /**
  * Returns the columns of `HEALTH_COLUMNS` in which some row has a value worth showing; all columns if there are none.
  */
-export function healthColumns(rows: Rows): string[] {
-  const allNames = [...new Set(rows.flatMap(row => Object.keys(row)))];
+export function healthColumns(rows: readonly Row[]): string[] {
+  const allNames = columnNamesOf(rows);
   const informative = HEALTH_COLUMNS.filter(name =>
-    rows.some(row => ![undefined, '', healthyValue(name)].includes(row[name])),
+    rows.some(row => ![undefined, '', HEALTHY_VALUES[name]].includes(row[name])),
   );
   return informative.length === 0 ? allNames : informative;
 }

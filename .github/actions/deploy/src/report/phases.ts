@@ -3,6 +3,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import { expectedSeconds } from '../planner/plan/timeline.ts';
+import type { WaveWithImpact } from '../planner/review/review.ts';
 import { isProxyOrMonitoringService, nodeNounOf } from '../planner/world/nodes/placement.ts';
 import { type Step, type StepAction, stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
@@ -218,6 +219,13 @@ export function toPlannedStepReport(
   const { action, host, service, reason } = step;
   return { title: stepTitle(step), action, host, service, reason, seconds: expectedSeconds(step) };
 }
+
+/** Converts a wave of a review to its form in reports. */
+export const toWaveReport = ({ title, steps, impact }: WaveWithImpact): WaveReport => ({
+  title,
+  steps: steps.map(toPlannedStepReport),
+  impact,
+});
 
 /** Returns the verb with which the title of such a step begins. The action's own name, such as `found`, is internal. */
 export const actionWord = (action: StepAction): string =>

@@ -3,7 +3,7 @@ import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { DeploySettingChange, FileChange } from '../planner/review/config-changes.ts';
 import type { HostTableRow } from '../planner/review/host-rows.ts';
-import type { Review, WaveWithImpact } from '../planner/review/review.ts';
+import type { Review } from '../planner/review/review.ts';
 import { addressRangesAsMarkdown, addressRangeText } from './addresses.ts';
 import { ganttDrawing } from './gantt.ts';
 import { adviceAsMarkdown } from './github-advice.ts';
@@ -23,7 +23,7 @@ import {
 import { memberChangesTable } from './member-changes.ts';
 import { mergedProblemNotes, problemNote } from './note.ts';
 import { noteAsAlertBoxLine, postponedChangesBox } from './note-renderers.ts';
-import { phaseTable, toPlannedStepReport } from './phases.ts';
+import { phaseTable, toWaveReport } from './phases.ts';
 import {
   hasPrivilegedChanges,
   NO_PRIVILEGED_CHANGES,
@@ -71,7 +71,7 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
       2,
       review.dangers.map(danger => adviceAsMarkdown(danger)),
     ),
-    phasesSection(review.waves),
+    phaseTable(review.waves.map(toWaveReport)),
     machinesSection(review.hosts),
     settingsSection(review.settingChanges),
     memberChangesTable(review.memberChanges),
@@ -212,9 +212,6 @@ const settingsSection = (changes: readonly DeploySettingChange[]): PageSection =
         ),
         linesAfter: [''],
       };
-
-const phasesSection = (waves: readonly WaveWithImpact[]): PageSection =>
-  phaseTable(waves.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) })));
 
 function drawingSection(lines: readonly string[] | null, summary: string, fallback: string): PageSection {
   if (lines === null && fallback === '') return EMPTY_PAGE_SECTION;

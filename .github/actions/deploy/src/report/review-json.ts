@@ -1,5 +1,5 @@
 import type { Review } from '../planner/review/review.ts';
-import { toPlannedStepReport } from './phases.ts';
+import { toWaveReport } from './phases.ts';
 import type { PrivilegedChanges } from './privileged-changes.ts';
 import type { RunOutcome } from './run-report.ts';
 
@@ -27,7 +27,7 @@ export function reviewJson(review: Review, { base, isStale, privileged }: Review
     headline: review.headline,
     stale: isStale,
     plan_digest: review.planDigest,
-    waves: review.waves.map(({ title, steps, impact }) => ({ title, steps: steps.map(toPlannedStepReport), impact })),
+    waves: review.waves.map(toWaveReport),
     problems: review.problems,
     waiting: review.postponed,
     dangers: review.dangers,

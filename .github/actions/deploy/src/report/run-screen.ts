@@ -28,7 +28,7 @@ import {
   warningNote,
 } from './note.ts';
 import { fitNotesToScreen, renderNoteForTerminal } from './note-renderers.ts';
-import { describeImpactOnClients, groupWavesIntoPhases, toPlannedStepReport } from './phases.ts';
+import { describeImpactOnClients, groupWavesIntoPhases, toWaveReport } from './phases.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
 import {
   type ColourMode,
@@ -40,7 +40,14 @@ import {
 } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
-import { isFailedOutcome, isPlanRefused, isVerdictTheResult, runHeadlines, warningsBesideHeadline } from './verdict.ts';
+import {
+  hasBegunSteps,
+  isFailedOutcome,
+  isPlanRefused,
+  isVerdictTheResult,
+  runHeadlines,
+  warningsBesideHeadline,
+} from './verdict.ts';
 
 /** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
 const SCREEN_LINES = 21;
@@ -64,13 +71,15 @@ interface ScreenContent {
 
 /** Renders a run's report for an 80 × 24 terminal: the result, and the most important notes. */
 export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): string {
-  const { waves, steps, statements } = report;
-  const hasRun = steps.some(({ started }) => started !== null);
+  const { waves, statements } = report;
   const isPlan = isOpenPlan(report);
   const plan = isPlan ? waves : [];
 
   // A script may be longer than the screen, so it comes first, and only once: when a deploy has made it necessary.
-  const script = hasRun && statements !== undefined ? `${statements.map(escapeControlCharacters).join('\n')}\n\n` : '';
+  const script =
+    hasBegunSteps(report) && statements !== undefined
+      ? `${statements.map(escapeControlCharacters).join('\n')}\n\n`
+      : '';
   const stopsNodes = plan.some(({ impact }) => impact?.is_routine === true);
 
   const screen = renderScreen(
@@ -95,7 +104,7 @@ const planBelowVerdict = (report: RunReport, plan: readonly WaveReport[]): strin
 /** Whether the report proposes steps that can still be taken. */
 const isOpenPlan = (report: RunReport): boolean =>
   report.steps.length > 0 &&
-  report.steps.every(({ started }) => started === null) &&
+  !hasBegunSteps(report) &&
   (report.machines ?? []).length === 0 &&
   !(isFailedOutcome(report.outcome) && isPlanRefused(report));
 
@@ -114,7 +123,7 @@ export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null)
 
 /** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
 export function renderReviewSummaryScreen({ clusterName, headline, ...review }: Review, colour: ColourMode): string {
-  const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) }));
+  const waves = review.waves.map(toWaveReport);
   const notes = [
     ...mergedProblemNotes(review.problems),
     ...postponedChangeNotes(review.postponed),
@@ -236,8 +245,7 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   );
 
   // The person has just watched the run that has stopped here.
-  const hasRun = steps.some(({ started }) => started !== null);
-  const unfinished = hasRun ? [] : unfinishedRunNotes(report);
+  const unfinished = hasBegunSteps(report) ? [] : unfinishedRunNotes(report);
 
   return [
     ...uncommittedNotes(report),
@@ -321,13 +329,15 @@ export function confirmationQuestion(report: RunReport): string {
     return `${from} ${isAssumed ? 'may be unable to' : 'cannot'} read the metadata afterwards. Upgrade without a rollback?`;
   }
 
-  const hasOutage = report.waves.some(({ impact }) => impact !== null && isOutage(impact));
-  return hasOutage ? `Clients cannot use the cluster meanwhile. ${question}` : question;
+  return causesOutage(report.waves) ? `Clients cannot use the cluster meanwhile. ${question}` : question;
 }
 
 /** Whether a `stop` leaves no node running. */
 const stopsWholeCluster = ({ mode, waves }: Pick<RunReport, 'mode' | 'waves'>): boolean =>
-  VERB_DESCRIPTIONS[mode].intent === 'stop' && waves.some(({ impact }) => impact !== null && isOutage(impact));
+  VERB_DESCRIPTIONS[mode].intent === 'stop' && causesOutage(waves);
+
+const causesOutage = (waves: readonly WaveReport[]): boolean =>
+  waves.some(({ impact }) => impact !== null && isOutage(impact));
 
 const isOutage = ({ quorum, replicas }: WaveAvailabilityImpact): boolean =>
   (quorum !== null && quorum.up < quorum.needed) ||

@@ -7,6 +7,7 @@ import {
   driftResultSentence,
   failsWorkflowJob,
   failureTitle,
+  hasBegunSteps,
   hasChanges,
   isFailedOutcome,
   isPlanRefused,
@@ -86,12 +87,12 @@ function openingOfRun(report: RunReport, result: string): string[] {
 
 /** Adds the state of the work to a result that does not name it. */
 function withStatus(report: RunReport, result: string): string {
-  const { mode, outcome, steps, waiting } = report;
+  const { mode, outcome, waiting } = report;
   if (isFailedOutcome(outcome) || outcome === 'superseded') return result;
   if (isReadOnlyVerb(mode)) return `${NOTHING_CHANGED} ${result}`;
 
   const isPartial = waiting !== undefined || report.undone === true || outcome === 'draining';
-  const hasActed = outcome === 'changed' || report.record !== undefined || steps.some(step => step.started !== null);
+  const hasActed = outcome === 'changed' || report.record !== undefined || hasBegunSteps(report);
   if (!hasActed) return `${NOTHING_CHANGED} ${result}`;
   return `${isPartial ? 'Done in part' : 'Done'}. ${result}`;
 }

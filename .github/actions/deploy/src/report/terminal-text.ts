@@ -52,15 +52,20 @@ export function truncateToWidth(text: string, columns: number): string {
   return `${kept}…`;
 }
 
+/** Returns the columns of all rows, in the order of the first row that has them. */
+export const columnNamesOf = (rows: readonly Readonly<Record<string, string>>[]): string[] => [
+  ...new Set(rows.flatMap(row => Object.keys(row))),
+];
+
 /** Returns the number of terminal columns that `mysqlTable` takes for these rows. */
 export const tableWidth = (rows: readonly Readonly<Record<string, string>>[]): number =>
   textWidth(mysqlTable(rows).split('\n')[0] ?? '');
 
-/** Draws rows like the mysql client, with columns in the order of the first row that has them; '' for no rows. */
+/** Draws rows like the mysql client; '' for no rows. */
 export function mysqlTable(rows: readonly Readonly<Record<string, string>>[]): string {
   if (rows.length === 0) return '';
 
-  const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
+  const names = columnNamesOf(rows);
   const lines = [names, ...rows.map(row => names.map(name => row[name] ?? ''))].map(line =>
     line.map(escapeControlCharacters),
   );

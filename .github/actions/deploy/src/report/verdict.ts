@@ -23,7 +23,7 @@ const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
 export const hostOutcomeText = (outcome: HostOutcome): string => HOST_OUTCOME_TEXTS[outcome];
 
 /** Whether a deploy of this refused plan would still change some hosts before it fails. */
-export const wouldDeploySomeHostsOnly = ({ outcome, partial }: Pick<RunReport, 'outcome' | 'partial'>): boolean =>
+const wouldDeploySomeHostsOnly = ({ outcome, partial }: Pick<RunReport, 'outcome' | 'partial'>): boolean =>
   outcome === 'refused' && partial === true;
 
 /** Whether the problem is that a machine did not answer. Such a problem does not stop the run on other machines. */
@@ -60,6 +60,8 @@ export function hasChanges(report: RunReport): boolean {
   const hasOnlyPostponedChanges = waiting.length > 0 && steps.length === 0 && !hasError;
   return outcome === 'differs' && !hasOnlyPostponedChanges;
 }
+
+export const hasBegunSteps = ({ steps }: RunReport): boolean => steps.some(({ started }) => started !== null);
 
 export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
 
