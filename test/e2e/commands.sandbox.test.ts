@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { query } from '../faults/ask.ts';
 import { program } from '../program.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
@@ -461,11 +462,15 @@ describe('an operator', () => {
     await type(`${PASSWORD}\r`, READY);
     await type('SELECT\r', /-> \S*$/);
     await type('1;\r', /1 row .+sandbox> \S*$/s);
-    child.stdin.write('SELECT sleep(100);\r');
-    // Nothing shows when the FE has begun.
-    await new Promise(done => setTimeout(done, 1000));
-    await type('\u0003', /killed by kill statement.+sandbox> \S*$/s);
     const leader = sandbox.hosts.find(({ address }) => said.includes(`Connected to ${address} as root`));
+    child.stdin.write('SELECT sleep(100);\r');
+    const runningQueries = async () => {
+      const rows = await query(leader?.address ?? '', 'SHOW PROCESSLIST', { password: PASSWORD, limitMs: 30_000 });
+      return rows.filter(row => row['Command'] === 'Query').length;
+    };
+    // SHOW PROCESSLIST lists itself too.
+    await becomes(runningQueries, 2);
+    await type('\u0003', /killed by kill statement.+sandbox> \S*$/s);
     await leader?.run('docker stop starrocks-fe');
     await type('SHOW FRONTENDS;\r', /Connected again, to .+LEADER.+sandbox> \S*$/s);
     expect(shown).not.toContain(`Connected again, to ${leader?.address}`);

@@ -20,6 +20,10 @@ export async function waitIn(connection: number, ms: number): Promise<void> {
   }
 }
 
+/** The column Command of SHOW PROCESSLIST, when the connection `asking` sends that statement. */
+export const commandOf = (connection: number, asking: number): 'Query' | 'Sleep' =>
+  connection === asking || waiting.has(connection) ? 'Query' : 'Sleep';
+
 /** KILL QUERY (StmtExecutor.handleKill). */
 export function killQuery(connection: number): void {
   if (!connections.has(connection)) throw new SqlError(`Unknown thread id: ${connection}`, 1094);

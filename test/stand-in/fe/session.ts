@@ -14,7 +14,7 @@ import { forwardToLeader } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { askBackend } from './heartbeats.ts';
 import { type HostPort, readHostPort } from './host-port.ts';
-import { connections, killQuery, waitIn } from './kill.ts';
+import { commandOf, connections, killQuery, waitIn } from './kill.ts';
 import { refuseIfBlacklisted } from './limits.ts';
 import { partitionRows, storedCounts } from './partition-rows.ts';
 import { activeRoles, authorize, seesVolumes } from './privileges.ts';
@@ -184,7 +184,10 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
         rows: [statement.columns.map(column => selected(session, column))],
       };
     case 'showProcesslist':
-      return { columns: ['Id', 'User'], rows: [...connections].map(([id, user]) => [String(id), user]) };
+      return {
+        columns: ['Id', 'User', 'Command'],
+        rows: [...connections].map(([id, user]) => [String(id), user, commandOf(id, session.connection)]),
+      };
     case 'killQuery':
       killQuery(statement.connection);
       return null;
