@@ -21,6 +21,7 @@ import {
 } from './cluster.ts';
 import type { ClusterOptions, Named } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
+import { requestsOfBeRestart } from './expected-exchanges.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 
@@ -131,10 +132,7 @@ describeInLab('a cluster of several machines', () => {
         const { exchanges = 0, observe = 0 } = report.counters;
         await way.close();
         expect(report.outcome).toBe('changed');
-        // Three observations, one question for what could keep a BE from starting again, three locks, stage and
-        // activate, two for the note about the blacklist, and a record on each FE machine. Observations during waits
-        // come on top.
-        expect(exchanges - observe).toBe(3 + 1 + 3 + 2 + 2 + 3);
+        expect(exchanges - observe).toBe(requestsOfBeRestart(3).length);
         faulty.declare(wantsBe('30'));
       });
 

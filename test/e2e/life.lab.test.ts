@@ -21,6 +21,7 @@ import {
 } from './cluster.ts';
 import type { ClusterOptions } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
+import { countersOfBeRestart } from './expected-exchanges.ts';
 import { identities } from './identities.ts';
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
@@ -95,7 +96,7 @@ describeInLab('a cluster on real machines', () => {
     const before = await cluster.containers();
     const report = await cluster.deploy();
     expect(outcomesOf(report)).toEqual(['unchanged', 'applied', 'unchanged']);
-    expect(report.counters).toMatchObject({ connections: 3, lock: 3, stage: 1, activate: 1, record: 3 });
+    expect(report.counters).toMatchObject(countersOfBeRestart(3));
     expect(await cluster.touchedSince(before)).toEqual([`${cluster.host(1).address} starrocks-be`]);
     expect(noticedBy(report)).toEqual([{}, 0, 0]);
   });

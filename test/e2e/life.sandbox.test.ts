@@ -6,6 +6,7 @@ import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { becomes, Cluster, codesOf, column, laterOf, outcomesOf, problemsOf, titlesOf } from './cluster.ts';
 import type { Named } from './cluster-yaml.ts';
 import { Exchanges } from './exchanges.ts';
+import { EXCHANGES_OF_BYSTANDER, exchangesOfRestart } from './expected-exchanges.ts';
 import { killedAt } from './killed-runner.ts';
 
 /** One cluster through its life. Each test continues from the one before. */
@@ -29,22 +30,10 @@ afterAll(async () => {
 
 const host = (index: number): SandboxHost => cluster.host(index);
 
-/** The exchanges that a changed machine may cost, at most six for an FE, and two more for a BE's note about the blacklist. */
-function changing(...activations: string[]): string[] {
-  const all = [
-    'command',
-    // The question what could keep a service from starting again goes out while the session opens.
-    'command + session',
-    'lock',
-    'stage + observe',
-    ...activations.flatMap(activate =>
-      activate.endsWith('-be')
-        ? ['writeBlacklisted', `${activate} + observe`, 'writeBlacklisted + observe']
-        : [`${activate} + observe`],
-    ),
-    'record + release',
-  ];
-  expect(all.filter(one => !one.startsWith('writeBlacklisted')).length / activations.length).toBeLessThanOrEqual(6);
+/** The exchanges of a changed machine: at most six for each service, and two more for a BE's note about the blacklist. */
+function changing(...services: string[]): string[] {
+  const all = exchangesOfRestart(...services);
+  expect(all.filter(asked => !asked.startsWith('writeBlacklisted')).length / services.length).toBeLessThanOrEqual(6);
   return all;
 }
 
@@ -70,11 +59,10 @@ describe('a cluster of several machines', () => {
     const activations = asked.flatMap(one => one.split(' + ')).filter(one => one.startsWith('activate'));
     expect(activations.sort()).toEqual(['activate starrocks-be', 'activate starrocks-fe']);
     expect(asked.length).toBeLessThanOrEqual(2 * 6);
-    // The other FE machines are only locked, and keep the record of the run.
     expect([0, 1, 2].map(index => exchanges.at(host(index).address))).toEqual([
-      ['command', 'session', 'lock', 'record + release'],
-      changing('activate starrocks-be'),
-      ['command', 'session', 'lock', 'record + release'],
+      EXCHANGES_OF_BYSTANDER,
+      changing('starrocks-be'),
+      EXCHANGES_OF_BYSTANDER,
     ]);
   });
 
@@ -83,8 +71,8 @@ describe('a cluster of several machines', () => {
     await cluster.deploy();
     cluster.declare(slowLog(4000));
     await cluster.deploy();
-    const frontend = changing('activate starrocks-fe');
-    const both = changing('activate starrocks-be', 'activate starrocks-fe');
+    const frontend = changing('starrocks-fe');
+    const both = changing('starrocks-be', 'starrocks-fe');
     const asked = cluster.hosts.map(({ address }) => exchanges.at(address));
     expect(asked).toEqual([frontend, both, frontend, frontend]);
   });
