@@ -82,7 +82,8 @@ export function buildRunReport(
   const unhealthy = state.world === null ? [] : unhealthyNodeKeys(cluster, state.world);
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
   const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
-  const assessment = assessRun(options, state, unhealthy);
+  const hungNodes = hungNodeWarnings(cluster, options.request, state.worldBefore);
+  const assessment = assessRun(options, { ...state, findings: [...hungNodes, ...state.findings] }, unhealthy);
 
   return {
     format: 1,
@@ -111,10 +112,7 @@ export function buildRunReport(
     hosts: hostReports(options, machines, state),
     steps: [...stepReports(state), ...refusedSteps.map(step => stepReport(step, 'planned', null, null))],
     elsewhere: differingHostsOutsideRequest(options, state),
-    findings: [
-      ...(assessment === null ? state.findings : findingsWithLeftoversMarked(cluster, state)),
-      ...hungNodeWarnings(cluster, options.request, state.worldBefore),
-    ],
+    findings: [...(assessment === null ? state.findings : findingsWithLeftoversMarked(cluster, state)), ...hungNodes],
     ...(statements.length > 0 && { statements }),
     problems: withWayOut(problems),
     ...(waiting.length > 0 && { waiting: problems.length === 0 ? withWayOut(waiting) : waiting }),
