@@ -296,14 +296,14 @@ function parsePrivateKey(keyText: string, passphrase: string | null): ParsedKey 
   const key = ssh2.utils.parseKey(text, passphrase ?? undefined);
   if (!(key instanceof Error) && key.isPrivateKey()) return key;
 
-  const reason = key instanceof Error ? key.message : '';
-  if (/no passphrase given/i.test(reason)) {
+  const parserMessage = key instanceof Error ? key.message : '';
+  if (/no passphrase given/i.test(parserMessage)) {
     throw new PassphraseError(
       'The SSH key is protected by a passphrase, and none was given.',
       'Give the input ssh-passphrase (in a terminal SSH_PASSPHRASE), or a key without one.',
     );
   }
-  if (/bad passphrase|integrity check|bad decrypt/i.test(reason)) {
+  if (/bad passphrase|integrity check|bad decrypt/i.test(parserMessage)) {
     throw new PassphraseError('The passphrase of the SSH key is wrong.', 'Correct ssh-passphrase.');
   }
 
