@@ -130,8 +130,13 @@ test.each<[string, ClusterSurvey, string[]]>([
   ],
   [
     'without a leader nothing works now',
-    { ...three, has_leader: false },
+    { ...three, has_leader: false, frontends: three.frontends.map(row => ({ ...row, role: 'FOLLOWER' })) },
     Array.from({ length: 3 }, () => 'outage: no FE leads even now'),
+  ],
+  [
+    'a leader that has not answered in time may still lead',
+    { ...three, has_leader: false },
+    Array.from({ length: 3 }, () => 'unknown: not known: no FE shows a leader'),
   ],
 ])('the predicted impact of losing each machine is right for this case: %s', (_name, seen, wanted) => {
   expect(losses(seen)).toEqual(wanted);

@@ -10,7 +10,7 @@ import {
   memberOfFrontendRow,
   withBlacklistReadings,
 } from '../../diagnose/assessment/members.ts';
-import { isVoter, missesHeartbeats, newestHeartbeat } from '../../planner/world/nodes/member-rows.ts';
+import { isVoter, leaderRow, missesHeartbeats, newestHeartbeat } from '../../planner/world/nodes/member-rows.ts';
 import { Quorum, type Vote } from '../../planner/world/nodes/quorum.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { InventoryByAddress } from '../../remote/machine/observation/inventory-types.ts';
@@ -24,7 +24,7 @@ const VOTES: Partial<Record<Member['condition'], Vote>> = { up: 'serving', unkno
 
 /** Returns the facts for the assessment of a cluster that has no cluster.yaml. */
 export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: InventoryByAddress = {}): AssessmentFacts {
-  const { has_leader, fe_settings, tablets, table_replication } = survey;
+  const { fe_settings, tablets, table_replication } = survey;
   const withCheckedCondition = conditionChecker(survey, machines);
 
   const frontends = survey.frontends.map(memberOfFrontendRow).map(withCheckedCondition);
@@ -39,7 +39,7 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
   const [settings] = Object.values(fe_settings).flatMap(answer => (answer.known ? [answer.value] : []));
 
   return {
-    leader: has_leader ? 'shown' : 'none',
+    leader: leaderOf(survey),
     frontends,
     backends,
     quorum: new Quorum(
@@ -56,6 +56,12 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
     health: [...healthOfFrontends(survey).flat(), ...survey.backends.flatMap(row => healthOfBackend(survey, row))],
     proxies: 'up',
   };
+}
+
+/** A leader that the FE names, and that has not answered in time, may be only slow. */
+function leaderOf({ has_leader, frontends }: ClusterSurvey): AssessmentFacts['leader'] {
+  if (has_leader) return 'shown';
+  return leaderRow(frontends) === undefined ? 'none' : 'unseen';
 }
 
 /** Returns a function that corrects the condition in a member's row by what the survey itself has seen of the node. */

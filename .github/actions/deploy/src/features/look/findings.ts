@@ -4,6 +4,7 @@ import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
 import { type JudgedCheck, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import { journalState } from '../../diagnose/assessment/client-effects.ts';
 import { type AssessmentFacts, allMembers, isKnownToRun, type Member } from '../../diagnose/assessment/members.ts';
 import { memberEndpoint } from '../../planner/world/nodes/member-rows.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
@@ -68,11 +69,13 @@ function nodeFindings({ has_leader, backends }: ClusterSurvey, facts: Assessment
   const leaderless = has_leader
     ? []
     : [
-        failureFinding(
-          'no-leader',
-          'No FE leads, so nothing can be loaded or changed. The FE that answered shows its last known state.',
-          'Start the FEs that are down: more than half of the voting ones must run.',
-        ),
+        journalState(facts) === 'stopped'
+          ? failureFinding(
+              'no-leader',
+              'No FE leads, so nothing can be loaded or changed. The FE that answered shows its last known state.',
+              'Start the FEs that are down: more than half of the voting ones must run.',
+            )
+          : failureFinding('no-leader', 'The leader has not answered.', 'Look again in a minute.'),
       ];
   const down = allMembers(facts).filter(member => !isKnownToRun(member));
   const draining = backends.filter(({ system_decommissioned }) => system_decommissioned);
