@@ -14,7 +14,7 @@ import {
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { FULL_DEPLOY, type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { LockOwner } from '#deploy/planner/world/machines/observed-machine.ts';
-import type { OpenRuns } from '#deploy/planner/world/runs/open-runs.ts';
+import type { OpenRun, OpenRuns } from '#deploy/planner/world/runs/open-runs.ts';
 import { newestOpenRuns } from '#deploy/planner/world/runs/succession.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -79,6 +79,12 @@ const before = becomes(next, old);
 const killed = play(before, { until: /^upgrade starrocks-be on 10.0.0.3/ });
 const STOPPED = 'The upgrade to 4.1.8 stopped at node 3 of 6. Deploy to finish it, or revert.';
 
+/** Returns the killed upgrade's world, with the record of another kind of run. */
+function withKilledRun(changes: Partial<OpenRun>): World {
+  const list = newestOpenRuns(next.cluster, killed.hosts) as OpenRuns;
+  return withOpenRuns(killed, { ...list, runs: list.runs.map(({ goal: _, ...run }) => ({ ...run, ...changes })) });
+}
+
 describe('an unfinished run', () => {
   it('has a name, a position, a way on and an author', () => {
     expect(told(killed)).toEqual([STOPPED]);
@@ -126,10 +132,7 @@ describe('an unfinished run', () => {
   });
 
   it('of the verb rejoin says what finishing it costs', () => {
-    const [run] = newestOpenRuns(next.cluster, killed.hosts)?.runs ?? [];
-    const runs = [{ ...run, mode: 'rejoin', goal: undefined, scope: { hosts: ['10.0.0.2'], service: 'starrocks-be' } }];
-    const world = withOpenRuns(killed, { ...newestOpenRuns(next.cluster, killed.hosts), runs } as unknown as OpenRuns);
-
+    const world = withKilledRun({ mode: 'rejoin', scope: { hosts: ['10.0.0.2'], service: 'starrocks-be' } });
     expect(told(world)).toEqual([expect.stringContaining("that moves the node's data aside")]);
   });
 
@@ -219,6 +222,14 @@ describe('a stopped run', () => {
     expect(told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away } })).toEqual([STOPPED]);
     expect(told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away, '10.0.0.2': away } })).toEqual([
       'The upgrade to 4.1.8 may be unfinished. Deploy to finish it, or revert.',
+    ]);
+  });
+
+  it('of the verb recover keeps its position while the lost machines are silent', () => {
+    const away = unknownWithReason('timed out');
+    const world = withKilledRun({ mode: 'recover', scope: { lost: ['10.0.0.1', '10.0.0.2'] } });
+    expect(told({ ...world, hosts: { ...world.hosts, '10.0.0.1': away, '10.0.0.2': away } })).toEqual([
+      expect.stringContaining('The recovery stopped at node 3 of 6.'),
     ]);
   });
 

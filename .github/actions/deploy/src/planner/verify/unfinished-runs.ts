@@ -85,7 +85,7 @@ function describeRun(view: ClusterView, record: OpenRun): UnfinishedRun {
   const isAlive = isRunAlive(view, record);
   const recordedProgress = isAlive ? `is ${progressText(record, 'running')}` : progressText(record, 'stopped');
   const doubtfulProgress = isAlive ? 'is in progress' : 'may be unfinished';
-  const progress = isNewestListSeen(view.desired, view.world.hosts) ? recordedProgress : doubtfulProgress;
+  const progress = isNewestListSeen(record, view.desired, view.world.hosts) ? recordedProgress : doubtfulProgress;
 
   return {
     state: isAlive ? 'running' : 'stopped',

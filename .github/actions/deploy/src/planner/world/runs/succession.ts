@@ -15,8 +15,9 @@ export function newestOpenRuns(cluster: string, hosts: World['hosts']): OpenRuns
  * Whether the machines that have answered must have the newest list. Each run writes to a majority of the FE machines,
  * so an older list can hide its end only if such a majority is silent.
  */
-export function isNewestListSeen({ hosts: declared }: ClusterJson, hosts: World['hosts']): boolean {
-  const frontendHosts = declared.filter(({ fe }) => fe !== null);
+export function isNewestListSeen({ scope }: OpenRun, desired: ClusterJson, hosts: World['hosts']): boolean {
+  // A recovery does without the machines that are gone.
+  const frontendHosts = desired.hosts.filter(({ address, fe }) => fe !== null && !scope.lost?.includes(address));
   const silent = frontendHosts.filter(({ address }) => runNotesOf(hosts[address]) === undefined);
   return silent.length < majority(frontendHosts.length);
 }
