@@ -95,7 +95,7 @@ it('the operations of a session talk only through arguments, and lose no refusal
 });
 
 it.each([
-  ['a probe', PROBE_SCRIPT, ['machine_root', 'line_end', 'has_docker']],
+  ['a probe', PROBE_SCRIPT, ['machine_root', 'docker_seconds', 'line_end', 'has_docker']],
   ['an inventory', inventoryScript, []],
 ])('the functions of %s talk only through arguments', (_, script, constants) => {
   expect(functionsIn(script)).toHaveLength(all(script, /^(\w+)\(\) /gm).length);

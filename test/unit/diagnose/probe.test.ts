@@ -324,6 +324,15 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     expect(facts['zone']).not.toBe('forged');
   });
 
+  it('gives Docker a quarter of timeouts.query, and at least 5 s', async () => {
+    const m = machine(shell);
+    program(m, 'docker', 'true');
+    program(m, 'timeout', 'echo "$1" >>"$FAKE/limits"');
+
+    for (const query of [8, 120]) await m.exec(probeCommand([], { query }));
+    expect((await m.exec('cat "$FAKE/limits"')).stdout).toBe('5\n30\n');
+  });
+
   it('calls an unresponsive Docker only once', async () => {
     const m = machine(shell);
     program(m, 'docker', 'echo "$1" >>"$FAKE/calls"; exit 124');

@@ -175,7 +175,7 @@ async function probeMachines(
     .map(host => ({ host, questions: wanted.get(host.address) ?? [] }))
     .filter(({ questions }) => questions.length > 0);
   const probe = async (host: CompiledHost, questions: readonly ProbeQuestion[]) => {
-    const { stdout } = await machines.connections.exec(host, probeCommand(questions));
+    const { stdout } = await machines.connections.exec(host, probeCommand(questions, desired.cluster.timeouts));
     return [host.address, parseProbeAnswer(questions, stdout, secrets)] as const;
   };
 

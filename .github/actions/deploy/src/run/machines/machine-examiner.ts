@@ -105,7 +105,7 @@ export class MachineExaminer {
     const questions = probesForMachineChecks(host, input.fleet);
     const { connections } = this.#machines;
     const [{ stdout }, forwards] = await Promise.all([
-      connections.exec(host, probeCommand(questions)),
+      connections.exec(host, probeCommand(questions, this.#options.desired.cluster.timeouts)),
       connections.forwards(host),
     ]);
 

@@ -8,7 +8,8 @@
 # others in base64, so that no log can forge an answer.
 #
 # probe.ts puts probe-network.sh and probe-facts.sh in front of this text, and `fact_of` with the commands of conditions/.
-# A function reads only its arguments, its own variables and the constants `machine_root`, `line_end` and `has_docker`.
+# A function reads only its arguments, its own variables and the constants `machine_root`, `docker_seconds`, `line_end`
+# and `has_docker`.
 LC_ALL=C
 export LC_ALL
 PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -17,11 +18,12 @@ cd / || exit 1
 exec </dev/null
 # Tests set it, and play a machine below that folder.
 machine_root=${MACHINE_ROOT:-}
+docker_seconds=${DOCKER_SECONDS:-5}
 line_end='
 '
 
 has_program() { command -v "$1" >/dev/null 2>&1; }
-ask_docker() { [ -n "$has_docker" ] && timeout 5 docker "$@" 2>/dev/null; }
+ask_docker() { [ -n "$has_docker" ] && timeout "$docker_seconds" docker "$@" 2>/dev/null; }
 
 # put_answer KIND < text: the end of a log matters most, and the limit protects the memory of the runner
 put_answer() { printf '\n%s %s\n' "$1" "$(tail -c 200000 | base64 -w 0)"; }
@@ -66,7 +68,7 @@ machine_facts() {
 
 # A daemon that hangs is asked only once: each further question would wait as long again.
 has_docker=''
-if has_program docker && timeout 5 docker version >/dev/null 2>&1; then has_docker=yes; fi
+if has_program docker && timeout "$docker_seconds" docker version >/dev/null 2>&1; then has_docker=yes; fi
 network_answers=$(ask_network "$@")
 
 echo starrocks-ha | put_answer begin

@@ -1,5 +1,5 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../../base/error.ts';
 import { createLogMasker, type LogMasker } from '../../../base/safe-text/mask-logs.ts';
@@ -121,8 +121,15 @@ export const PROBE_SCRIPT = [networkScript, factsScript, FACT_OF, probeScript].j
 
 const QUOTED_SCRIPT = shellQuote(minifyScript(PROBE_SCRIPT));
 
-export const probeCommand = (questions: readonly ProbeQuestion[]): string =>
-  ['sh', '-c', QUOTED_SCRIPT, 'sh', ...questions.flatMap(argumentsOf).map(shellQuote)].join(' ');
+/** With `timeouts`, each question to Docker may take a quarter of `timeouts.query`, and otherwise 5 s. */
+export function probeCommand(
+  questions: readonly ProbeQuestion[],
+  timeouts?: Pick<ClusterJson['timeouts'], 'query'>,
+): string {
+  const dockerSeconds = Math.max(5, Math.floor((timeouts?.query ?? 0) / 4));
+  const script = shellQuote(`DOCKER_SECONDS=${dockerSeconds};`) + QUOTED_SCRIPT;
+  return ['sh', '-c', script, 'sh', ...questions.flatMap(argumentsOf).map(shellQuote)].join(' ');
+}
 
 /**
  * Reads the answer of probe.sh.
