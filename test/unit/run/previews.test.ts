@@ -5,6 +5,7 @@ import { DeployError } from '#deploy/base/error.ts';
 import type { Verb } from '#deploy/base/verbs.ts';
 import { demoteDeviationsOfServicesLeftOut } from '#deploy/planner/verify/left-out.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import { LiveLoads } from '#deploy/remote/starrocks/live/loads.ts';
@@ -22,6 +23,7 @@ import {
   everything,
   meets,
   stopped,
+  withBlacklists,
   withContainer,
   withMachine,
 } from '../planner/plan/worlds.ts';
@@ -160,6 +162,21 @@ describe('every command gives the same verdict', () => {
         /^analytics.* The upgrade to 4\.1\.8 stopped at node 3 of 6\. Deploy to finish it/,
       );
     expect(reports.map(({ outcome }) => outcome)).toEqual(Array(MODES.length).fill('differs'));
+  });
+
+  it("beside a killed run's blacklist entry, which is no change that waits", async () => {
+    const addresses = three.hosts.map(({ address }) => address);
+    const backend_id = '10.0.0.2:9050';
+    const world = withBlacklistEntry(withBlacklists(three, running), addresses, backend_id, {
+      backend_id,
+      automatic: false,
+    });
+    const waiting = await run('drift', meets(changed, world), { of: changed });
+    const unfinished = await run('drift', withStoppedUpgrade(changed, meets(changed, world)), { of: changed });
+
+    expect([waiting, unfinished].map(({ assessment }) => assessment?.state)).toEqual(['degraded', 'degraded']);
+    expect(runResultSentence(waiting)).toMatch(/not deployed|left for later/);
+    expect(runResultSentence(unfinished)).not.toMatch(/not deployed|left for later/);
   });
 
   it('if a health check had no data, and `diagnose` does not call that healthy', async () => {

@@ -89,9 +89,10 @@ export const isVerdictTheResult = (report: RunReport): boolean =>
 export function runHeadlines(report: RunReport): string[] {
   const verdict = verdictText(report);
   if (isVerdictTheResult(report)) {
-    // Beside a failure, the steps of a deploy are its repair and no changes that wait.
-    const hasWaitingChanges =
-      report.outcome === 'differs' && report.unhealthy_nodes === undefined && report.assessment?.state !== 'unfinished';
+    // Beside a failure or an unfinished run, the steps of a deploy are its repair and no changes that wait.
+    const { outcome, unhealthy_nodes, assessment } = report;
+    const isUnfinished = assessment?.state === 'unfinished' || assessment?.unfinished[0] !== undefined;
+    const hasWaitingChanges = outcome === 'differs' && unhealthy_nodes === undefined && !isUnfinished;
     const waiting = hasWaitingChanges ? undeployedChangesSentence(report) : '';
     return [joinSentences(verdict, capitalize(nodeCountText(report)), waiting)];
   }
