@@ -58,7 +58,10 @@ it('the drift check does not blame the cluster if only this computer cannot ask 
   const options = { ...optionsOf(new AbortController().signal, false, nobody), mode: 'drift' as const };
   const machines = new ClusterMachines(options);
   const forward = () => Promise.reject(Object.assign(new Error('self-signed'), { code: 'SELF_SIGNED_CERT_IN_CHAIN' }));
-  const connections = { addresses: ['10.0.0.1'], ask: () => ({ address: '10.0.0.1', clock_skew_ms: 0, forward }) };
+  const connections = {
+    addresses: ['10.0.0.1'],
+    findRoute: () => ({ address: '10.0.0.1', clock_skew_ms: 0, forward }),
+  };
 
   expect(await checkBackupStatus(options, Object.assign(machines, { connections }))).toMatchObject({
     advice: [expect.stringContaining('This computer cannot ask the object storage')],

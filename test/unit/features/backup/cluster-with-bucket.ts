@@ -156,7 +156,7 @@ export function clusterWithBucket(): void {
     vi.spyOn(MachineConnections.prototype, 'reached').mockImplementation(address => disks.connection(address));
     vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
     vi.spyOn(MachineConnections.prototype, 'addresses', 'get').mockReturnValue(asks.map(({ address }) => address));
-    vi.spyOn(MachineConnections.prototype, 'ask').mockImplementation(address =>
+    vi.spyOn(MachineConnections.prototype, 'findRoute').mockImplementation(address =>
       asks.find(one => one.address === address),
     );
     vi.spyOn(ClusterMachines.prototype, 'lockedHosts', 'get').mockImplementation(() => locked);
@@ -223,7 +223,7 @@ export const bucketFor = (cluster: string) => {
   const { desired: of, service_secrets = {} } = optionsOf(new AbortController().signal, false, nobody);
   const { backup } = of.cluster;
   if (backup === undefined) throw new Error('no bucket');
-  const machineRoutes = () => ['10.0.0.1'].flatMap(address => MachineConnections.prototype.ask(address) ?? []);
+  const machineRoutes = () => ['10.0.0.1'].flatMap(address => MachineConnections.prototype.findRoute(address) ?? []);
   return new BackupBucket(
     new BucketClient(volumeSettings(backup, service_secrets), { machineRoutes, timeoutMs: 5000 }),
     cluster,

@@ -13,7 +13,7 @@ const held = holding(deployed(desired), '10.0.0.1');
  */
 async function tried(work: (live: LiveCluster) => Promise<unknown>, away = ''): Promise<string[]> {
   const all: string[] = [];
-  const ask = (address: string) => ({
+  const findRoute = (address: string) => ({
     address,
     clock_skew_ms: 0,
     forward: async (host: string, port: number): Promise<never> => {
@@ -21,7 +21,7 @@ async function tried(work: (live: LiveCluster) => Promise<unknown>, away = ''): 
       throw new Error(address === away ? 'Not connected' : 'Connection refused');
     },
   });
-  const ways = { ask, lookUp: async () => undefined };
+  const ways = { findRoute, lookUp: async () => undefined };
   await work(new LiveCluster(desired, ways, { user: 'root', password: 'secret' }, undefined));
   return all;
 }

@@ -279,7 +279,7 @@ test.each([
   const desired = cluster([{}]);
   const [sql, http] = [await fe(() => ({ error: FULL })), await be(200, body, '/api/show_meta_info?action=SHOW_HA')];
   const route = (at: string) => to(at, (_host, port) => dial((port === desired.fe_ports.query_port ? sql : http).port));
-  const live = new LiveCluster(desired, { ask: route, lookUp: async () => undefined }, options, undefined);
+  const live = new LiveCluster(desired, { findRoute: route, lookUp: async () => undefined }, options, undefined);
   const { hosts, cluster: rows } = deployed(desired);
   const answers = await live.probes.probeNodes(desired.hosts, hosts, rows);
   expect(answers['10.0.0.1/starrocks-fe']?.error).toEqual({ kind: 'connection-limit', text: FULL, role });
@@ -289,7 +289,7 @@ async function asDeployUser(root: Pick<FakeFe, 'rootPasswords' | 'rootLogin'>) {
   const one = await fe(sql => (sql.includes('is_role_in_session') ? [{ role: '1' }] : leaderRows(sql)));
   Object.assign(one, { password: 'of deploys', ...root });
   const desired = cluster([{}]);
-  const ways = { ask: (at: string) => ask(at, one), lookUp: async () => undefined };
+  const ways = { findRoute: (at: string) => ask(at, one), lookUp: async () => undefined };
   const live = new LiveCluster(desired, ways, { ...options, user: 'deployer', password: one.password }, undefined);
   return { one, readRows: () => live.members.readRows(deployed(desired)) };
 }
@@ -335,7 +335,10 @@ test('the probe reports a timeout, not a node that is down, if the login or the 
 test('a query of the BEs goes to an FE that answers, and is not sent while a silent BE could hang it', async () => {
   const desired = cluster([{}, {}, {}]);
   const [first, second] = [await fe(() => []), await fe(() => [])];
-  const ways = { ask: (at: string) => ask(at, at === '10.0.0.1' ? first : second), lookUp: async () => undefined };
+  const ways = {
+    findRoute: (at: string) => ask(at, at === '10.0.0.1' ? first : second),
+    lookUp: async () => undefined,
+  };
   const live = new LiveCluster(desired, ways, options, undefined);
   const whole = deployed(desired);
   const slow = { '10.0.0.1/starrocks-fe': timedOutAnswer(50), '10.0.0.3/starrocks-be': timedOutAnswer(50) };

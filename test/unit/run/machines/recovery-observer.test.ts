@@ -28,8 +28,8 @@ async function observe(world: World, serve: (host: string, port: number) => stri
   const forward = async (host: string, port: number) => httpServerWith(serve(host, port), requests);
   const route = { address: C, clock_skew_ms: 0, forward };
   const connections = {
-    ask: (host: string) => (host === C ? route : undefined),
-    wayTo: () => route,
+    findRoute: (host: string) => (host === C ? route : undefined),
+    routeThrough: () => route,
     exec: async () => ({ exitCode: 0, stdout: 'the-token\n', stderr: '' }),
   };
   const observer = new RecoveryObserver(

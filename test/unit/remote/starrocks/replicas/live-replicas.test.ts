@@ -66,7 +66,7 @@ async function leaderIn(state: string, { row = {}, querySeconds = 20, instead, m
     return connect((backend.address() as AddressInfo).port, '127.0.0.1');
   };
   const routes = {
-    ask: (address: string) => ({ address, clock_skew_ms: 0, forward }),
+    findRoute: (address: string) => ({ address, clock_skew_ms: 0, forward }),
     lookUp: async () => undefined,
   };
   const { replicas } = new LiveCluster(desired, routes, { user: 'root', password: null }, undefined);

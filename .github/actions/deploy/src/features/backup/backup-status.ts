@@ -33,7 +33,7 @@ export function openBackupBucket(
   settings: VolumeSettings,
   retryOptions: Pick<BucketClientOptions, 'retryPausesMs' | 'signal'> = {},
 ): BackupBucket {
-  const machineRoutes = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
+  const machineRoutes = () => connections.addresses.flatMap(address => connections.findRoute(address) ?? []);
   const beforeChange = () => connections.confirmChange();
   const timeoutMs = timeouts.query * 1000;
 

@@ -284,7 +284,7 @@ export class ClusterMachines implements FleetOperations {
 
     if (operation.kind === 'tryVolume') {
       const rows = this.#lastObserved?.cluster ?? NOT_READ;
-      const notes = await this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host), rows);
+      const notes = await this.liveCluster.probes.checkVolume(this.connections.routeThrough(operation.host), rows);
       this.notes.push(...notes);
       return;
     }

@@ -69,7 +69,7 @@ export class RecoveryObserver {
     const options = { http_port: desired.fe_ports.http_port, timeoutMs: LOST_MACHINE_LIMIT_MS };
     const roles = await Promise.all(
       addresses.map(async address => {
-        const route = this.#connections.ask(address) ?? this.#cluster.frontends()[0];
+        const route = this.#connections.findRoute(address) ?? this.#cluster.frontends()[0];
         const role = route && (await readOwnRole({ ...route, address }, options));
         return role ? [[address, role] as const] : [];
       }),
@@ -84,7 +84,7 @@ export class RecoveryObserver {
 
     const token = await this.#readFromNode(view, node, clusterTokenCommand(node), parseClusterToken);
     const question = { token: token.known ? token.value : null, timeoutMs: LOST_MACHINE_LIMIT_MS };
-    return findOutsiders(this.#connections.wayTo(node.host.address), endpoints, question);
+    return findOutsiders(this.#connections.routeThrough(node.host.address), endpoints, question);
   }
 
   async #readJournalEnd(view: ClusterView, node: FeNode): Promise<KnownOrUnknown<number>> {

@@ -121,15 +121,15 @@ export class MachineConnections {
   }
 
   /** Returns the route to StarRocks through this machine's SSH connection; undefined if the machine was not reached. */
-  ask(address: string): MachineRoute | undefined {
-    return this.#pool.get(address) === undefined ? undefined : this.wayTo(address);
+  findRoute(address: string): MachineRoute | undefined {
+    return this.#pool.get(address) === undefined ? undefined : this.routeThrough(address);
   }
 
   /**
    * Returns a route for TCP streams through a machine's SSH connection, even if the machine was not reached. In that
    * case the route throws when it is used.
    */
-  wayTo(address: string): MachineRoute {
+  routeThrough(address: string): MachineRoute {
     const forward: MachineRoute['forward'] = async (host, port) => {
       try {
         if (this.#pool.get(address)?.closedSignal.aborted) await this.#options.reconnect?.();
@@ -151,7 +151,7 @@ export class MachineConnections {
   /** Returns whether the machine's SSH server forwards to the ports of its nodes; null if that cannot be tested. */
   async forwards(host: CompiledHost): Promise<boolean | null> {
     const port = host.fe?.ports.query_port ?? host.be[0]?.ports.be_http_port ?? host.tools?.[0]?.port;
-    const route = this.ask(host.address);
+    const route = this.findRoute(host.address);
     if (port === undefined || route === undefined) return null;
 
     const timeoutError = () => new Error('no answer');

@@ -16,7 +16,7 @@ import { FrontendRoster } from './frontend-roster.ts';
 /** How a run reaches the nodes of the cluster. */
 export interface ClusterRoutes {
   /** Returns the route through this machine; undefined if the machine was not reached. */
-  ask(address: string): MachineRoute | undefined;
+  findRoute(address: string): MachineRoute | undefined;
   /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
   lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined>;
 }
@@ -40,7 +40,7 @@ export class ClusterAccess {
 
   /** Returns the FEs of the roster whose machines were reached, in its order. */
   frontends(): MachineRoute[] {
-    return this.roster.addresses.flatMap(address => this.routes.ask(address) ?? []);
+    return this.roster.addresses.flatMap(address => this.routes.findRoute(address) ?? []);
   }
 
   /**
@@ -104,7 +104,7 @@ export class ClusterAccess {
    * Returns a route to an FE for a query that runs on the BEs; unknown while a BE does not respond. Such a query would
    * hang, and an FE whose client gives up on it was seen to accept no other client for 40 s.
    */
-  wayToBackends(world: World): KnownOrUnknown<MachineRoute> {
+  routeForBackendQuery(world: World): KnownOrUnknown<MachineRoute> {
     const silent = allBackends(readOnlyView(this.desired, world)).find(
       ({ host, row, answersRequests }) => !host.maintenance && row?.alive === true && answersRequests === null,
     );

@@ -14,7 +14,7 @@ export async function mayHaveReplicasInErrorState(
   backends: readonly BackendRow[],
 ): Promise<boolean> {
   const isClean = async ({ host, http_port, alive }: BackendRow): Promise<boolean> => {
-    const route = routes.ask(host);
+    const route = routes.findRoute(host);
     if (!alive || route === undefined) return false;
 
     return readNodeMetrics(route, [ERROR_STATE_COUNTER], { ...options, http_port }).then(

@@ -15,7 +15,7 @@ import type { SqlRow } from '../session/rows.ts';
 import { bareStarRocksErrorText, classifySqlError } from '../session/sql-failure.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
-type LeaderAccess = Pick<ClusterAccess, 'askLeader' | 'wayToBackends'>;
+type LeaderAccess = Pick<ClusterAccess, 'askLeader' | 'routeForBackendQuery'>;
 
 /** Lists, pauses and resumes the jobs that write into tables. A listing is `NOT_READ` while no BE could run it. */
 export class LiveLoads {
@@ -69,7 +69,8 @@ export class LiveLoads {
   }
 
   async #list(world: World, statement: string): Promise<KnownOrUnknown<readonly SqlRow[]>> {
-    if (!world.cluster.known || !canListLoads(world) || !this.#access.wayToBackends(world).known) return NOT_READ;
+    if (!world.cluster.known || !canListLoads(world) || !this.#access.routeForBackendQuery(world).known)
+      return NOT_READ;
 
     const rows = await this.#access.askLeader(world.cluster.value.leader, sql => sql.query(statement));
     return rows.known ? rows : unknownWithReason(bareStarRocksErrorText(rows.reason));

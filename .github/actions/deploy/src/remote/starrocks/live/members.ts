@@ -91,7 +91,7 @@ export class LiveMembers {
     const lists = await Promise.all(
       answering.map(async node => {
         const { address } = node.host;
-        const route = routes.ask(address);
+        const route = routes.findRoute(address);
         if (route === undefined) return [address, unknownWithReason('not reached')] as const;
 
         const hasCnList = hasComputeNodes && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist);
@@ -109,7 +109,7 @@ export class LiveMembers {
 
   /** Counts the jobs of StarRocks that run now. */
   async runningJobs(leader: string): Promise<KnownOrUnknown<RunningJobs>> {
-    const route = this.#access.routes.ask(leader);
+    const route = this.#access.routes.findRoute(leader);
     return route === undefined
       ? unknownWithReason(`${leader} was not reached`)
       : observeRunningJobs(route, this.#access.options);

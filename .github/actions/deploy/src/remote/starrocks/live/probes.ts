@@ -38,7 +38,7 @@ export class LiveProbes {
   proxies(machines: World['hosts']): ClientEndpoint[] {
     const { desired, routes } = this.#access;
     const proxies = servicePlacementsOf(desired.hosts).tools.flatMap(({ host, service: { kind, port } }) => {
-      const route = kind === 'haproxy' ? routes.ask(host.address) : undefined;
+      const route = kind === 'haproxy' ? routes.findRoute(host.address) : undefined;
       return route === undefined ? [] : { route, port };
     });
 
@@ -63,7 +63,7 @@ export class LiveProbes {
   ): Promise<World['node_answers']> {
     const gate = new Semaphore(PARALLEL_PROBES);
     const probes = hosts.flatMap(host => {
-      const route = this.#access.routes.ask(host.address);
+      const route = this.#access.routes.findRoute(host.address);
       if (route === undefined) return [];
 
       const nodes = [
@@ -101,7 +101,7 @@ export class LiveProbes {
     const { routes, options } = this.#access;
     const probes = servicePlacementsOf(hosts).tools.flatMap(
       ({ host, service: { moving_address: address, port }, key }) => {
-        const route = routes.ask(host.address);
+        const route = routes.findRoute(host.address);
         const machine = machines[host.address];
         if (address === undefined || route === undefined || machine?.known !== true) return [];
 
@@ -129,7 +129,7 @@ export class LiveProbes {
     if (!rows.known || !rows.value.volume) return [];
 
     const mayHaveTables = async (): Promise<boolean> => {
-      const frontend = this.#access.routes.ask(rows.value.answering_fe) ?? route;
+      const frontend = this.#access.routes.findRoute(rows.value.answering_fe) ?? route;
       const tables = await queryFeOrFailureReason(frontend, this.#access.options, sql => readExistingTables(sql));
       return !tables.known || [...tables.value].some(([database, { size }]) => isUserDatabase(database) && size > 0);
     };
@@ -143,7 +143,7 @@ export class LiveProbes {
 
     const [route] = desired.hosts
       .toSorted((a, b) => b.be.length - a.be.length)
-      .flatMap(({ address }) => (hosts[address]?.known === true ? (routes.ask(address) ?? []) : []));
+      .flatMap(({ address }) => (hosts[address]?.known === true ? (routes.findRoute(address) ?? []) : []));
     if (route === undefined)
       return { bucket: { failure: null, untested: 'The bucket was not tested: no machine answers.' } };
 

@@ -75,7 +75,7 @@ export class LiveSettings {
   #readFrontendSettings(view: ClusterView): Promise<SettingsOfNode[]> {
     const { routes, options } = this.#access;
     const readings = view.frontends.flatMap(({ key, host, answersRequests }) => {
-      const route = answersRequests === true ? routes.ask(host.address) : undefined;
+      const route = answersRequests === true ? routes.findRoute(host.address) : undefined;
       if (route === undefined) return [];
       return queryFeOrFailureReason(route, options, readFeSettings).then(settings => [key, settings] as const);
     });
@@ -86,7 +86,7 @@ export class LiveSettings {
     const nodes = backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
     if (nodes.length === 0) return [];
 
-    const route = this.#access.wayToBackends(world);
+    const route = this.#access.routeForBackendQuery(world);
     const settingsById = route.known
       ? await queryFeOrFailureReason(route.value, this.#access.options, sql => readMutableBeSettings(sql, names))
       : route;
@@ -107,7 +107,7 @@ export class LiveSettings {
     world: World,
     names: readonly string[],
   ): Promise<KnownOrUnknown<Awaited<ReturnType<typeof readBeSettings>>>> {
-    const route = this.#access.wayToBackends(world);
+    const route = this.#access.routeForBackendQuery(world);
     if (!route.known) return route;
     return queryFeOrFailureReason(route.value, this.#access.options, sql => readBeSettings(sql, names));
   }

@@ -104,7 +104,7 @@ export class LiveStatements {
     const { desired, routes, options } = this.#access;
     const frontendAt = (address: string | null) => {
       const row = rows.value.frontends.find(({ host }) => host === address);
-      const route = routes.ask(address ?? '');
+      const route = routes.findRoute(address ?? '');
       return row === undefined || route === undefined ? undefined : { row, route };
     };
     const from = frontendAt(rows.value.leader);
@@ -146,7 +146,7 @@ export class LiveStatements {
     if (row === undefined) return;
 
     const changes = frontends.map(address => {
-      const route = this.#access.routes.ask(address);
+      const route = this.#access.routes.findRoute(address);
       if (route === undefined) return Promise.reject(noFeError());
       return changeBlacklist(route, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#access.options);
     });

@@ -46,7 +46,7 @@ export class LiveVitals {
     const { routes, options } = this.#access;
     const running = view.frontends.flatMap(node => {
       const isResponding = node.answersRequests === true && isContainerRunning(node);
-      const route = isResponding ? routes.ask(node.host.address) : undefined;
+      const route = isResponding ? routes.findRoute(node.host.address) : undefined;
       return route === undefined ? [] : { node, route };
     });
 
@@ -79,7 +79,7 @@ export class LiveVitals {
 
     const keysOf = (node: BeNode) => declaredConfKeys(view, node, files);
     const declared = [...new Set(nodes.flatMap(keysOf))];
-    const route = this.#access.wayToBackends(world);
+    const route = this.#access.routeForBackendQuery(world);
     const answer = route.known
       ? await queryFeOrFailureReason(route.value, this.#access.options, async sql => ({
           metrics: await readBeMetrics(sql, healthMetricNames('be')),
