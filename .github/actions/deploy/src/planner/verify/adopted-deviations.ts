@@ -5,9 +5,10 @@ import type { Deviation } from './deviation.ts';
 /** Finds adopted containers that would fail at their next start. Nothing else shows that while they run. */
 export const overwrittenFileDeviations = ({ frontends, backends }: ClusterView): Deviation[] =>
   [...frontends, ...backends].flatMap((node): Deviation[] => {
-    const found = findOverwrittenFiles(node);
-    if (found === null) return [];
-    const { paths, advice } = found;
+    const overwritten = findOverwrittenFiles(node);
+    if (overwritten === null) return [];
+
+    const { paths, advice } = overwritten;
     return [
       {
         kind: 'cannot-start',

@@ -23,65 +23,81 @@ export type NewestBackups =
   | { readonly known: true; readonly last: ReportedBackup | null; readonly last_tested: ReportedBackup | null }
   | { readonly known: false; readonly reason: string };
 
-/** @param all the newest first */
-export function newestBackups(all: readonly ObservedBackup[], now: Date): NewestBackups {
-  const reported = (one: ObservedBackup | undefined): ReportedBackup | null =>
-    one === undefined
-      ? null
-      : {
-          name: one.name,
-          started: one.startedAt.toISOString(),
-          age_seconds: Math.floor(Math.max(0, now.getTime() - one.startedAt.getTime()) / 1000),
-        };
-  return { known: true, last: reported(all[0]), last_tested: reported(all.find(one => one.passedTestRestore)) };
+/** @param backups the newest first */
+export function newestBackups(backups: readonly ObservedBackup[], now: Date): NewestBackups {
+  const [last] = backups;
+  const lastTested = backups.find(backup => backup.passedTestRestore);
+  return { known: true, last: toReportedBackup(last, now), last_tested: toReportedBackup(lastTested, now) };
+}
+
+function toReportedBackup(backup: ObservedBackup | undefined, now: Date): ReportedBackup | null {
+  if (backup === undefined) return null;
+
+  const ageMs = Math.max(0, now.getTime() - backup.startedAt.getTime());
+  return { name: backup.name, started: backup.startedAt.toISOString(), age_seconds: Math.floor(ageMs / 1000) };
 }
 
 /** Describes the age of the last backup, and of the last one that passed a test restore. */
 export function describeBackupAge(backups: NewestBackups): string {
   if (!backups.known) return `The age of the last backup is not known. ${backups.reason}`;
+
   const { last, last_tested: tested } = backups;
   if (last === null) return 'There is no complete backup of this cluster.';
-  const ago = ({ age_seconds }: ReportedBackup) => `${roughDuration(age_seconds)} old`;
-  return `The last backup is ${ago(last)}, ${tested === null ? 'and none has passed a test restore' : `and the last tested one ${ago(tested)}`}.`;
+
+  const ageOf = ({ age_seconds }: ReportedBackup) => `${roughDuration(age_seconds)} old`;
+  const testedClause =
+    tested === null ? 'and none has passed a test restore' : `and the last tested one ${ageOf(tested)}`;
+  return `The last backup is ${ageOf(last)}, ${testedClause}.`;
 }
 
 /**
  * Returns a warning if the last backup is overdue, and one if the last backup that passed a test restore is.
- * @param all the newest first
+ * @param backups the newest first
  */
 export function lateBackupDeviations(
   { every, prove }: BackupSettings,
-  all: readonly ObservedBackup[],
+  backups: readonly ObservedBackup[],
   now: Date,
 ): Deviation[] {
-  const isLate = (one: ObservedBackup | undefined, period: string): boolean =>
-    one === undefined || now.getTime() - one.startedAt.getTime() > 1000 * backupOverdueSeconds(period);
-  const [last] = all;
-  const proven = all.find(one => one.passedTestRestore);
-  const late = (kind: Deviation['kind'], expected: string, found: string, hint: string): Deviation => ({
-    kind,
-    severity: 'warning',
-    node: null,
-    expected,
-    found,
-    hint,
-  });
-  return [
-    ...(isLate(last, every)
-      ? [late('no-new-backup', `a backup every ${every}`, from(last), `${quoteCommand('backup')} makes one.`)]
-      : []),
-    // Without a backup, no test restore can be overdue.
-    ...(last !== undefined && isLate(proven, prove)
-      ? [late('no-proven-backup', `a test restore every ${prove}`, from(proven), PROVE)]
-      : []),
-  ];
+  const isOverdue = (backup: ObservedBackup | undefined, period: string): boolean =>
+    backup === undefined || now.getTime() - backup.startedAt.getTime() > 1000 * backupOverdueSeconds(period);
+  const [last] = backups;
+  const lastTested = backups.find(backup => backup.passedTestRestore);
+
+  const warnings: Deviation[] = [];
+  if (isOverdue(last, every))
+    warnings.push({
+      kind: 'no-new-backup',
+      severity: 'warning',
+      node: null,
+      expected: `a backup every ${every}`,
+      found: describeLastBackup(last),
+      hint: `${quoteCommand('backup')} makes one.`,
+    });
+
+  // Without a backup, no test restore can be overdue.
+  if (last !== undefined && isOverdue(lastTested, prove))
+    warnings.push({
+      kind: 'no-proven-backup',
+      severity: 'warning',
+      node: null,
+      expected: `a test restore every ${prove}`,
+      found: describeLastBackup(lastTested),
+      hint: TEST_RESTORE_HINT,
+    });
+
+  return warnings;
 }
 
-const PROVE = `${quoteCommand('backup --prove')} runs a test restore of the last one.`;
+const TEST_RESTORE_HINT = `${quoteCommand('backup --prove')} runs a test restore of the last one.`;
 
 /** Names the last backup by its start time. Its age would make the text differ in every check. */
-const from = (one: ObservedBackup | undefined): string =>
-  one === undefined ? 'none' : `the last one from ${one.startedAt.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+function describeLastBackup(backup: ObservedBackup | undefined): string {
+  if (backup === undefined) return 'none';
+
+  const time = backup.startedAt.toISOString().slice(0, 16).replace('T', ' ');
+  return `the last one from ${time} UTC`;
+}
 
 /** Returns the warning that the newest backup is incomplete. @param flaw a clause: `lacks sales` */
 export const incompleteBackupWarning = (name: string, flaw: string): Deviation => ({

@@ -69,8 +69,14 @@ export const isUnreadFact = ({ kind }: Deviation): boolean => kind === 'health-u
 
 /** Deviations that a pending change would fix. All others mean that a node does not work. */
 const FIXED_BY_A_CHANGE: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>([
-  ...(['missing', 'stranger', 'decommissioned', 'wrong-role', 'wrong-version'] as const),
-  ...(['wrong-image', 'wrong-ports', 'wrong-location'] as const),
+  'missing',
+  'stranger',
+  'decommissioned',
+  'wrong-role',
+  'wrong-version',
+  'wrong-image',
+  'wrong-ports',
+  'wrong-location',
 ]);
 
 interface Change {
@@ -82,12 +88,13 @@ interface Change {
  * @param changes postponed, or not deployed yet
  */
 export const demoteExpectedDeviationsToWarnings = (
-  all: readonly Deviation[],
+  deviations: readonly Deviation[],
   changes: readonly Change[],
 ): readonly Deviation[] =>
-  all.map(one =>
-    FIXED_BY_A_CHANGE.has(one.kind) && changes.some(isAboutHostOf(one)) ? { ...one, severity: 'warning' } : one,
-  );
+  deviations.map(deviation => {
+    const isExpected = FIXED_BY_A_CHANGE.has(deviation.kind) && changes.some(isAboutHostOf(deviation));
+    return isExpected ? { ...deviation, severity: 'warning' } : deviation;
+  });
 
 /** Deviations that only say that a node still awaits its restart or its removal. */
 const ENDED_IN_WINDOW: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>([
@@ -102,7 +109,7 @@ const ENDED_IN_WINDOW: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>([
  * and the hint of the deviation, to deploy again, would be wrong.
  */
 export function withoutDeviationsThatWaitForWindow(
-  all: readonly Deviation[],
+  deviations: readonly Deviation[],
   postponed: readonly Refusal[],
 ): readonly Deviation[] {
   const waiting = postponed.filter(({ code }) => code === 'E_WINDOW');
@@ -112,7 +119,7 @@ export function withoutDeviationsThatWaitForWindow(
       ? isAboutHostOf(deviation)(change)
       : deviation.node === `${change.host}/${change.service}`;
 
-  return all.filter(
+  return deviations.filter(
     deviation => !ENDED_IN_WINDOW.has(deviation.kind) || !waiting.some(change => ends(deviation, change)),
   );
 }

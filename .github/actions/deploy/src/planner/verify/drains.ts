@@ -27,23 +27,25 @@ import { roughDuration } from './time-span.ts';
 import { adviceForTransactions, describeTransactions } from './transaction-advice.ts';
 
 /** A hint names at most this many tables. */
-const NAMED = 5;
+const MAX_NAMED_TABLES = 5;
 
 /** A drain that goes on by itself is a warning. It is an error if it never ends, and no health check says so. */
-export function drainDeviation(v: ClusterView, node: BeNode, row: BackendRow): Deviation {
-  const holds = holdsOf(v, row);
-  const facts = v.rows?.drains;
-  const moves = facts?.known === true && facts.value.is_copying && holds.length === 0;
-  const progress = describeProgress(row.tablet_num, node.machine?.be[node.service.name]?.drain, moves);
-  const held = holds.length === 0 ? '' : `, held by ${joinWithAnd(holds.map(({ kind }) => HOLD_NAMES[kind]))}`;
+export function drainDeviation(view: ClusterView, node: BeNode, row: BackendRow): Deviation {
+  const holds = holdsOf(view, row);
+  const facts = view.rows?.drains;
+
+  const isMoving = facts?.known === true && facts.value.is_copying && holds.length === 0;
+  const progress = describeProgress(row.tablet_num, node.machine?.be[node.service.name]?.drain, isMoving);
+  const heldBy = holds.length === 0 ? '' : `, held by ${joinWithAnd(holds.map(({ kind }) => HOLD_NAMES[kind]))}`;
   const isEndless = holds.some(hold => hold.kind === 'last-replicas' && hold.tables.some(isInternal));
+
   return {
     kind: 'draining',
     severity: isEndless ? 'error' : 'warning',
     node: memberEndpoint(row),
     expected: 'no tablet',
-    found: `${plural(row.tablet_num, 'tablet')} left${progress}${held}`,
-    ...(explainDrain(v, row, phrase`${DEPLOY} again`) ?? adviceForDrain(node)),
+    found: `${plural(row.tablet_num, 'tablet')} left${progress}${heldBy}`,
+    ...(explainDrain(view, row, phrase`${DEPLOY} again`) ?? adviceForDrain(node)),
   };
 }
 
@@ -60,73 +62,88 @@ const holdsOf = ({ rows }: ClusterView, { id }: BackendRow): readonly DrainHold[
 
 const isInternal = ({ database }: TableInDatabase): boolean => database === STATISTICS_DATABASE;
 
-/** The pace so far says nothing about tablets that wait, so only a drain that `moves` gets an estimate. */
-function describeProgress(left: number, drain: BeData['drain'], moves: boolean): string {
-  if (drain === undefined || left === 0 || drain.elapsed_seconds === 0) return '';
-  const moved = drain.initial_tablet_count - left;
-  const past = `, ${moved > 0 ? moved : 'none'} moved away in ${roughDuration(drain.elapsed_seconds)}`;
-  return moves && moved > 0 ? `${past}: about ${roughDuration((left * drain.elapsed_seconds) / moved)} to go` : past;
+/** The pace so far says nothing about tablets that wait, so only a drain that is moving gets an estimate. */
+function describeProgress(tabletsLeft: number, drain: BeData['drain'], isMoving: boolean): string {
+  if (drain === undefined || tabletsLeft === 0 || drain.elapsed_seconds === 0) return '';
+
+  const moved = drain.initial_tablet_count - tabletsLeft;
+  const soFar = `, ${moved > 0 ? moved : 'none'} moved away in ${roughDuration(drain.elapsed_seconds)}`;
+  if (!isMoving || moved <= 0) return soFar;
+
+  const secondsLeft = (tabletsLeft * drain.elapsed_seconds) / moved;
+  return `${soFar}: about ${roughDuration(secondsLeft)} to go`;
 }
 
 /**
  * Says what holds the drain of a BE, and what ends that. Returns null if the BE is empty, or this run has not looked.
  * @param finish removes the BE once it is empty: `deploy again`
  */
-export function explainDrain(v: ClusterView, row: BackendRow, finish: RemedyPhrase): Advice | null {
-  const facts = v.rows?.drains;
+export function explainDrain(view: ClusterView, row: BackendRow, finish: RemedyPhrase): Advice | null {
+  const facts = view.rows?.drains;
   if (facts === undefined || row.tablet_num === 0) return null;
-  const node = v.leavingBackends.find(one => one.row === row);
-  const holds = holdsOf(v, row);
+
+  const node = view.leavingBackends.find(backend => backend.row === row);
+  const holds = holdsOf(view, row);
   if (holds.length > 0) {
-    const { hint, ways_out } = anyOf(...holds.map(hold => adviceForHold(v, row, node, hold)));
-    return { hint: `${hint} Then ${finish.text}.`, ways_out: ways_out.map(one => [...one, ...finish.remedies]) };
+    const { hint, ways_out } = anyOf(...holds.map(hold => adviceForHold(view, row, node, hold)));
+    return {
+      hint: `${hint} Then ${finish.text}.`,
+      ways_out: ways_out.map(remedies => [...remedies, ...finish.remedies]),
+    };
   }
-  const later = way`${waiting('wait')}, and ${finish}: the BE is removed once it holds no tablet.`;
-  if (!facts.known) return anyOf(later, `It is unknown whether anything holds the drain: ${facts.reason}.`);
+
+  const waitAndFinish = way`${waiting('wait')}, and ${finish}: the BE is removed once it holds no tablet.`;
+  if (!facts.known) return anyOf(waitAndFinish, `It is unknown whether anything holds the drain: ${facts.reason}.`);
+
   const { is_copying, clone_error } = facts.value;
-  if (is_copying) return later;
-  return anyOf(
-    later,
+  if (is_copying) return waitAndFinish;
+
+  const deadBackendDelay = row.alive ? '' : ', and may wait 15 minutes for a dead BE';
+  const whyIdle =
     clone_error === null
-      ? `StarRocks copies no tablet now. It begins a minute or more after the start of a drain${row.alive ? '' : ', and may wait 15 minutes for a dead BE'}.`
-      : `Of those that wait, StarRocks' tablet scheduler says: "${clone_error}".`,
-    node === undefined || isServing(node) || node.machine === null
-      ? null
-      : anyOf('Only a working BE can hand over a last replica.', reviveLeavingNode(node)),
-    adviceForTooFewMachines(v),
+      ? `StarRocks copies no tablet now. It begins a minute or more after the start of a drain${deadBackendDelay}.`
+      : `Of those that wait, StarRocks' tablet scheduler says: "${clone_error}".`;
+  const canBeRevived = node !== undefined && !isServing(node) && node.machine !== null;
+  return anyOf(
+    waitAndFinish,
+    whyIdle,
+    canBeRevived ? anyOf('Only a working BE can hand over a last replica.', reviveLeavingNode(node)) : null,
+    adviceForTooFewMachines(view),
   );
 }
 
 /** StarRocks puts the replicas of a tablet on different machines. Returns null if those that stay suffice for all tables. */
-function adviceForTooFewMachines(v: ClusterView): Advice | null {
-  const { table_replication } = v.world;
+function adviceForTooFewMachines(view: ClusterView): Advice | null {
+  const { table_replication } = view.world;
   if (!table_replication.known) return ADD_MACHINE_FOR_DRAIN;
-  const machines = new Set(backendsAcceptingTablets(v, []).map(({ host }) => host.address)).size;
-  const tables = table_replication.value.filter(({ most_replicas }) => most_replicas > machines);
+
+  const machineCount = new Set(backendsAcceptingTablets(view, []).map(({ host }) => host.address)).size;
+  const tables = table_replication.value.filter(({ most_replicas }) => most_replicas > machineCount);
   if (tables.length === 0) return null;
-  const names = abbreviateList(tables.map(qualifiedTableName), NAMED);
-  return way`Only ${plural(machines, 'machine')} can take tablets, which is too few for ${names}: ${worded({ edit: 'add-host' }, 'add a machine')}.`;
+
+  const names = abbreviateList(tables.map(qualifiedTableName), MAX_NAMED_TABLES);
+  return way`Only ${plural(machineCount, 'machine')} can take tablets, which is too few for ${names}: ${worded({ edit: 'add-host' }, 'add a machine')}.`;
 }
 
-function adviceForHold(v: ClusterView, row: BackendRow, node: BeNode | undefined, hold: DrainHold): Advice {
+function adviceForHold(view: ClusterView, row: BackendRow, node: BeNode | undefined, hold: DrainHold): Advice {
   switch (hold.kind) {
     case 'transactions':
       return anyOf(
         `Tablets wait for ${describeTransactions(hold.transactions)}.`,
-        adviceForTransactions(v.desired, v.rows?.leader ?? null, hold.transactions),
+        adviceForTransactions(view.desired, view.rows?.leader ?? null, hold.transactions),
       );
     case 'colocated':
-      return adviceForColocated(v, hold.tables, hold.quiet_seconds);
+      return adviceForColocated(view, hold.tables, hold.quiet_seconds);
     case 'expiry':
       return adviceForExpiry(hold);
     case 'last-replicas':
       return anyOf(
-        `This dead BE has the last replica of tablets of ${abbreviateList(hold.tables.map(qualifiedTableName), NAMED)}.`,
+        `This dead BE has the last replica of tablets of ${abbreviateList(hold.tables.map(qualifiedTableName), MAX_NAMED_TABLES)}.`,
         node === undefined ? way`${byHand('reconnect', 'start the BE again')}.` : reviveLeavingNode(node),
         ...adviceToGiveUp(hold.tables),
       );
     case 'recycle-bin':
-      return adviceForRecycleBin(row, hold.tablet_count, holdsOf(v, row).length === 1 ? 'alone' : 'with-others');
+      return adviceForRecycleBin(row, hold.tablet_count, holdsOf(view, row).length === 1 ? 'alone' : 'with-others');
   }
 }
 
@@ -135,15 +152,16 @@ const SHORT_QUIET_SECONDS = 30;
 const feConfLine = (name: string, value: number | boolean): RemedyPhrase =>
   worded({ edit: 'set', key: `fe_conf.${name}`, value }, `\`${name}: ${value}\` under \`fe_conf\``);
 
-function adviceForColocated(v: ClusterView, tables: readonly string[], quietSeconds: number | null): Advice {
-  const subject = `StarRocks moves the colocated tables (${abbreviateList(tables, NAMED)})`;
+function adviceForColocated(view: ClusterView, tables: readonly string[], quietSeconds: number | null): Advice {
+  const subject = `StarRocks moves the colocated tables (${abbreviateList(tables, MAX_NAMED_TABLES)})`;
   if (quietSeconds === null) return way`${subject} only with ${feConfLine(COLOCATE_SETTINGS.isOff, false)}.`;
+
   const when = `${subject} once no BE has started or stopped for ${roughDuration(quietSeconds)}`;
   return anyOf(
     way`${when}: ${waiting('wait')}.`,
     quietSeconds > SHORT_QUIET_SECONDS
       ? way`Or set ${feConfLine(COLOCATE_SETTINGS.quietSeconds, SHORT_QUIET_SECONDS)} until the drain ends.`
-      : adviceForTooFewMachines(v),
+      : adviceForTooFewMachines(view),
   );
 }
 
@@ -153,9 +171,11 @@ const PIPES_TABLE = 'pipe_file_list';
 function adviceToGiveUp(tables: readonly TableInDatabase[]): (Advice | string | null)[] {
   const internal = tables.filter(isInternal);
   const statements = internal.map(table => `DROP TABLE ${tableNameForSql(table)} FORCE;`).join(' ');
-  const dropUsers = phrase`check that a backup has your tables, ${byHand('drop-tables', 'remove them with `DROP TABLE … FORCE`')}`;
+  const hasUserTables = internal.length < tables.length;
+  const dropUserTables = phrase`check that a backup has your tables, ${byHand('drop-tables', 'remove them with `DROP TABLE … FORCE`')}`;
+
   return [
-    internal.length < tables.length ? way`If the BE is gone for good, ${dropUsers}, and ${RESTORE_TABLES}.` : null,
+    hasUserTables ? way`If the BE is gone for good, ${dropUserTables}, and ${RESTORE_TABLES}.` : null,
     internal.length > 0
       ? way`If the BE is gone for good, run ${byHand('drop-tables', statements)} StarRocks then creates its own tables again, empty.`
       : null,
@@ -177,10 +197,11 @@ function adviceForExpiry({ kept_seconds: { replaced, dropped } }: Extract<DrainH
 
 /** FORCE skips StarRocks' check for last replicas, so it is advised only if no table has anything left on the BE. */
 function adviceForRecycleBin(row: BackendRow, tablets: number, company: 'alone' | 'with-others'): Advice {
-  const found = `The BE has ${plural(tablets, 'tablet')} that no table lists. By default, the recycle bin keeps a replaced partition for 30 minutes, and what was dropped for a day`;
+  const explanation = `The BE has ${plural(tablets, 'tablet')} that no table lists. By default, the recycle bin keeps a replaced partition for 30 minutes, and what was dropped for a day`;
   const statement = `ALTER SYSTEM DROP BACKEND "${hostPort(row.registered_host ?? row.host, row.heartbeat_port)}" FORCE`;
+
   return anyOf(
-    way`${found}: ${waiting('wait')}.`,
+    way`${explanation}: ${waiting('wait')}.`,
     'Waiting does not remove those of a table that was being created when the BE died.',
     company === 'alone' ? way`If nobody will RECOVER them, run ${byHand('other', `\`${statement}\``)}.` : null,
   );

@@ -4,14 +4,18 @@ import { type HealthFinding, healthFindingsOf } from '../world/health/cluster-he
 import type { Deviation } from './deviation.ts';
 
 /** Returns what the health checks find. A failure is an error; a warning and an unreadable fact are warnings. */
-export function healthDeviations(v: ClusterView): Deviation[] {
-  const found = healthFindingsOf(v);
+export function healthDeviations(view: ClusterView): Deviation[] {
+  const findings = healthFindingsOf(view);
+  const troubles = findings.filter(({ level }) => level !== 'unknown');
+
   // Several checks read the same fact, and one sentence says that it is unreadable.
-  const unread = new Map(found.flatMap(one => (one.level === 'unknown' ? [[`${one.node} ${one.message}`, one]] : [])));
-  return [...found.filter(({ level }) => level !== 'unknown').map(trouble), ...[...unread.values()].map(unreadFact)];
+  const unread = findings.filter(({ level }) => level === 'unknown');
+  const distinctUnread = new Map(unread.map(finding => [`${finding.node} ${finding.message}`, finding]));
+
+  return [...troubles.map(troubleDeviation), ...[...distinctUnread.values()].map(unreadFactDeviation)];
 }
 
-const trouble = ({ check, level, node, message, advice, isDueToMaintenance }: HealthFinding): Deviation => ({
+const troubleDeviation = ({ check, level, node, message, advice, isDueToMaintenance }: HealthFinding): Deviation => ({
   kind: check.name,
   severity: level === 'fail' ? 'error' : 'warning',
   node,
@@ -22,7 +26,7 @@ const trouble = ({ check, level, node, message, advice, isDueToMaintenance }: He
   ...(isDueToMaintenance && { in_maintenance: true }),
 });
 
-const unreadFact = ({ check, node, message }: HealthFinding): Deviation => ({
+const unreadFactDeviation = ({ check, node, message }: HealthFinding): Deviation => ({
   kind: 'health-unread',
   severity: 'warning',
   node,

@@ -73,7 +73,7 @@ const SHORTEST_GAP_MS = 1000;
 const BUSY_MS = 250;
 
 /** Number of leader changes to keep. Each explains a gap that has just ended, so old ones are not needed. */
-const MOVES = 10;
+const MAX_LEADER_CHANGES = 10;
 
 /** Sums up the results of test statements into the failures and gaps that clients noticed. Uses constant memory. */
 export class InterruptionMeter {
@@ -102,33 +102,36 @@ export class InterruptionMeter {
 
   /** Notes that the runner is awake. Call it several times a second. */
   tick(now: number): void {
-    const rest = now - this.#nowMs;
+    const sinceLastTickMs = now - this.#nowMs;
     this.#nowMs = now;
-    if (rest <= BUSY_MS) return;
+    if (sinceLastTickMs <= BUSY_MS) return;
+
     this.#lastBusyAtMs = now;
-    for (const silence of Object.values(this.#gapTrackers)) silence.leaveOut(rest);
-    for (const { gaps } of this.#statementCounts.values()) gaps.leaveOut(rest);
+    for (const tracker of Object.values(this.#gapTrackers)) tracker.leaveOut(sinceLastTickMs);
+    for (const { gaps } of this.#statementCounts.values()) gaps.leaveOut(sinceLastTickMs);
   }
 
   /** Records that the probes have been answered and rest. The time until `resume` is no gap. */
   pause(now: number): void {
     this.tick(now);
     this.#isPaused = true;
-    for (const silence of Object.values(this.#gapTrackers)) silence.rest(now);
+    for (const tracker of Object.values(this.#gapTrackers)) tracker.rest(now);
   }
 
   /** Records that the probes await an answer again. */
   resume(now: number): void {
     if (!this.#isPaused) return;
+
     this.tick(now);
     this.#isPaused = false;
-    for (const silence of Object.values(this.#gapTrackers)) silence.resume(now);
+    for (const tracker of Object.values(this.#gapTrackers)) tracker.resume(now);
   }
 
   answered(kind: ProbeKind, fe: string, now: number): void {
     this.tick(now);
     if (!this.#isPaused) this.#gapTrackers[kind].end(now);
     if (kind === 'write') return;
+
     this.#probeCount += 1;
     if (!this.#stoppingFes.has(fe)) this.#fesExpectedToAnswer.add(fe);
   }
@@ -136,8 +139,10 @@ export class InterruptionMeter {
   failed(kind: ProbeKind, fe: string, { beginMs, endMs }: Span): void {
     this.tick(endMs);
     if (!this.#isPaused) this.#gapTrackers[kind].confirm();
+
     // Do not blame an FE for a failed write: without a leader, writes fail on every FE, which counts as a gap instead.
-    if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#lastBusyAtMs >= beginMs) return;
+    if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#wasBusySince(beginMs)) return;
+
     this.#probeCount += 1;
     this.#failedProbesByFe.set(fe, (this.#failedProbesByFe.get(fe) ?? 0) + 1);
   }
@@ -148,10 +153,12 @@ export class InterruptionMeter {
     const count = this.#statementCounts.get(kind) ?? { attemptCount: 0, failureCount: 0, gaps: new GapTracker(begin) };
     this.#statementCounts.set(kind, count);
     count.gaps.resume(begin);
+
     return (error, end) => {
       this.tick(end);
       count.attemptCount += 1;
       if (error === null) return count.gaps.rest(end);
+
       count.failureCount += 1;
       this.#lastError = error;
     };
@@ -160,7 +167,9 @@ export class InterruptionMeter {
   /** Counts a new connection through the proxies, with its error or null. Ignores failures before the first success. */
   connected(error: string | null, { beginMs, endMs }: Span): void {
     this.tick(endMs);
-    if (error !== null && (this.#connectionStats === null || this.#lastBusyAtMs >= beginMs)) return;
+    const mayIgnoreFailure = this.#connectionStats === null || this.#wasBusySince(beginMs);
+    if (error !== null && mayIgnoreFailure) return;
+
     const { tried, failed } = this.#connectionStats ?? { tried: 0, failed: 0 };
     this.#connectionStats = { tried: tried + 1, failed: failed + (error === null ? 0 : 1) };
     this.#lastError = error ?? this.#lastError;
@@ -189,42 +198,49 @@ export class InterruptionMeter {
 
   /** Records the current leader. Call it whenever a probe or an observation shows one. */
   recordLeader(host: string, now: number): void {
-    const { host: from, lastSeenAtMs: begin } = this.#leader;
+    const previous = this.#leader;
     this.#leader = { host, lastSeenAtMs: now };
-    if (from !== host)
-      this.#leaderChanges = [
-        ...this.#leaderChanges,
-        { oldLeader: from, newLeader: host, beginMs: begin, endMs: now },
-      ].slice(-MOVES);
+    if (previous.host === host) return;
+
+    const change = { oldLeader: previous.host, newLeader: host, beginMs: previous.lastSeenAtMs, endMs: now };
+    this.#leaderChanges = [...this.#leaderChanges, change].slice(-MAX_LEADER_CHANGES);
   }
 
   result(now: number): ClientInterruption {
     this.tick(now);
+
     const statements = [...this.#statementCounts].map(
       ([kind, { attemptCount, failureCount, gaps }]): [ProbeStatementKind, StatementStats] => [
         kind,
-        { tried: attemptCount, failed: failureCount, pauses: this.#gaps(gaps, now) },
+        { tried: attemptCount, failed: failureCount, pauses: this.#availabilityGaps(gaps, now) },
       ],
     );
+
     return {
       probes: this.#probeCount,
       failed: Object.fromEntries(this.#failedProbesByFe),
-      reads: this.#gaps(this.#gapTrackers.read, now),
-      writes: this.#gaps(this.#gapTrackers.write, now),
+      reads: this.#availabilityGaps(this.#gapTrackers.read, now),
+      writes: this.#availabilityGaps(this.#gapTrackers.write, now),
       ...Object.fromEntries(statements),
       ...(this.#lastError !== null && { last_error: this.#lastError }),
       ...(this.#connectionStats !== null && { connections: this.#connectionStats }),
     };
   }
 
-  #gaps(silence: GapTracker, now: number): AvailabilityGaps {
-    const { count, longest } = silence.gaps(now);
+  /** A statement that fails while the runner is too busy says nothing about the cluster. */
+  #wasBusySince(timeMs: number): boolean {
+    return this.#lastBusyAtMs >= timeMs;
+  }
+
+  #availabilityGaps(tracker: GapTracker, now: number): AvailabilityGaps {
+    const { count, longest } = tracker.gaps(now);
     if (longest === null) return { count, longest_seconds: 0, leader: null };
-    const move = this.#leaderChanges.find(({ beginMs, endMs }) => beginMs < longest.endMs && endMs > longest.beginMs);
+
+    const change = this.#leaderChanges.find(({ beginMs, endMs }) => beginMs < longest.endMs && endMs > longest.beginMs);
     return {
       count,
       longest_seconds: Math.round((longest.endMs - longest.beginMs) / 100) / 10,
-      leader: move === undefined ? null : { from: move.oldLeader, to: move.newLeader },
+      leader: change === undefined ? null : { from: change.oldLeader, to: change.newLeader },
     };
   }
 }
@@ -284,6 +300,7 @@ class GapTracker {
     const { count, longest } = this.#summary;
     const length = now - this.#gapBeginMs;
     if (!this.#isGapCertain || length < SHORTEST_GAP_MS) return this.#summary;
+
     const isLonger = longest === null || length > longest.endMs - longest.beginMs;
     return { count: count + 1, longest: isLonger ? { beginMs: this.#gapBeginMs, endMs: now } : longest };
   }

@@ -12,23 +12,27 @@ type PlacedService = { readonly host: CompiledHost; readonly service: { readonly
  * during the run stays an error, because the run may be the cause.
  */
 export function demoteDeviationsOfServicesLeftOut(
-  all: readonly Deviation[],
+  deviations: readonly Deviation[],
   { desired, world, request }: { readonly desired: ClusterJson; readonly world: World; readonly request: RunRequest },
 ): readonly Deviation[] {
   const isLeftOut = ({ host, service }: PlacedService): boolean =>
     !requestIncludesHost(request, host.address) || !requestIncludesService(request, service.name);
-  const v = readOnlyView(desired, world);
-  const nodes = [...v.frontends, ...v.backends, ...v.leavingFrontends, ...v.leavingBackends].filter(isLeftOut);
+  const view = readOnlyView(desired, world);
+  const nodes = [...view.frontends, ...view.backends, ...view.leavingFrontends, ...view.leavingBackends].filter(
+    isLeftOut,
+  );
   const tools = servicePlacementsOf(desired.hosts).tools.filter(isLeftOut);
+
   // A deviation names a node that cluster.yaml no longer has by its address and port.
-  const names = new Set([
+  const leftOutNames = new Set([
     ...[...nodes, ...tools].map(({ key }) => key),
     ...desired.hosts.flatMap(({ address }) => (requestIncludesHost(request, address) ? [] : address)),
     ...nodes.flatMap(({ row }) => (row === null ? [] : [memberEndpoint(row)])),
   ]);
-  return all.map(one =>
-    one.severity === 'error' && one.kind !== 'changed-although-not-named' && names.has(one.node ?? '')
-      ? { ...one, severity: 'warning', left_out: true }
-      : one,
-  );
+
+  return deviations.map(deviation => {
+    const { severity, kind, node } = deviation;
+    const isExcused = severity === 'error' && kind !== 'changed-although-not-named' && leftOutNames.has(node ?? '');
+    return isExcused ? { ...deviation, severity: 'warning', left_out: true } : deviation;
+  });
 }

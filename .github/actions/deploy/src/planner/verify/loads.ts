@@ -43,17 +43,22 @@ interface FinishedRun {
 }
 
 /** Returns the function that reports on a run which has reached its end, with or without a failure. */
-export const loadReporterOf = (intent: PlannerIntent): ((run: FinishedRun) => LoadReport) =>
-  intent === 'recover' ? reportRecoveredLoads : resumesLoads(intent) ? reportHaltedLoads : reportOpenLoads;
+export function loadReporterOf(intent: PlannerIntent): (run: FinishedRun) => LoadReport {
+  if (intent === 'recover') return reportRecoveredLoads;
+  return resumesLoads(intent) ? reportHaltedLoads : reportOpenLoads;
+}
 
-const NOTHING: LoadReport = { problems: [], notes: [], statements: [], names: [] };
+const EMPTY_REPORT: LoadReport = { problems: [], notes: [], statements: [], names: [] };
 
 /** Returns the record as it was before the run closed it. */
-const recordDuring = ({ before, after, steps }: FinishedRun): LoadRecord =>
-  steps
+function recordDuring({ before, after, steps }: FinishedRun): LoadRecord {
+  const lastWrite = steps
     .flatMap(({ action, operations }) => (action === 'watch' ? operations : []))
-    .findLast(one => one.kind === 'writeLoads')?.record ??
-  loadRecordOf(before.cluster.known ? before : { ...before, cluster: after.cluster });
+    .findLast(operation => operation.kind === 'writeLoads');
+  if (lastWrite !== undefined) return lastWrite.record;
+
+  return loadRecordOf(before.cluster.known ? before : { ...before, cluster: after.cluster });
+}
 
 /** Returns the error of the last listing; null if it worked, or if the run could not ask. */
 function listingError({ loads }: World, kind: LoadKind): string | null {
@@ -72,10 +77,12 @@ function unrecordedNotes({ before, after, steps }: FinishedRun, { jobs }: LoadRe
     listingError(before, kind) !== null ||
     listedLoads(before).some(job => job.kind === kind && isLoading(job)) ||
     (hasStartedLeader && kind === 'routine load');
+
   const unseen = LOAD_KINDS.filter(
     kind => mayHaveHalted(kind) && !isLoadKindListed(after, kind) && jobs.every(job => job.kind !== kind),
   );
   if (unseen[0] === undefined || steps.length === 0) return [];
+
   const why = listingError(before, unseen[0]) ?? whyUnlisted(after, unseen[0]);
   return [`This run could not list the ${unseen.join('s or ')}s, so check that they run afterwards: ${why}.`];
 }
@@ -85,25 +92,34 @@ const statementsOf = (jobs: readonly LoadJob[]): string[] => jobs.map(({ resume_
 /** For a run that leaves the loads to the next one: `stop`, or a run that was cancelled or has lost its locks. */
 export function reportOpenLoads(run: FinishedRun): LoadReport {
   const record = recordDuring(run);
-  const next =
-    loadRecordOf(run.after).revision >= record.revision
-      ? `${quoteCommand('start')} or a deploy resumes or names them.`
-      : 'Check that they run afterwards, because no machine shows the record of them.';
+
+  const isRecordOnMachines = loadRecordOf(run.after).revision >= record.revision;
+  const next = isRecordOnMachines
+    ? `${quoteCommand('start')} or a deploy resumes or names them.`
+    : 'Check that they run afterwards, because no machine shows the record of them.';
+
   const note = `These loads may halt while nodes are down: ${loadNames(record.jobs)}. ${next}`;
-  return { ...NOTHING, notes: [...unrecordedNotes(run, record), ...(record.jobs.length === 0 ? [] : [note])] };
+  return { ...EMPTY_REPORT, notes: [...unrecordedNotes(run, record), ...(record.jobs.length === 0 ? [] : [note])] };
 }
 
 /** For a run that has resumed what it could. */
 export function reportHaltedLoads(run: FinishedRun): LoadReport {
   const { after, desired } = run;
   const record = recordDuring(run);
+  const mayBeHaltedByRun = (job: LoadJob, entry: RecordedLoad): boolean =>
+    job.state === 'starting' || whoHalted(job, entry) !== 'others';
   const halted = listedLoads(after).filter(job =>
-    record.jobs.some(one => isSameLoad(one, job) && (job.state === 'starting' || whoHalted(job, one) !== 'others')),
+    record.jobs.some(entry => isSameLoad(entry, job) && mayBeHaltedByRun(job, entry)),
   );
+
   const warnings = desired.accept_warnings ?? [];
-  const byKind = { 'routine load': acceptedLoadNames(warnings), 'materialized view': acceptedViewNames(warnings) };
-  const accepted = halted.filter(({ kind, name }) => kind !== 'pipe' && byKind[kind].includes(name));
+  const acceptedNamesByKind = {
+    'routine load': acceptedLoadNames(warnings),
+    'materialized view': acceptedViewNames(warnings),
+  };
+  const accepted = halted.filter(({ kind, name }) => kind !== 'pipe' && acceptedNamesByKind[kind].includes(name));
   const note = `These loads ran before, and stay halted because \`accept_warnings\` names them: ${loadNames(accepted)}. The printed statements resume them.`;
+
   const unlisted = record.jobs.filter(({ kind }) => !isLoadKindListed(after, kind));
   return {
     problems: [...haltedProblems(halted.filter(job => !accepted.includes(job))), ...unlistedProblems(after, unlisted)],
@@ -115,9 +131,11 @@ export function reportHaltedLoads(run: FinishedRun): LoadReport {
 
 function haltedProblems(halted: readonly LoadJob[]): Problem[] {
   if (halted.length === 0) return [];
+
   const why = ({ state, reason, statement_error }: LoadJob): string =>
     statement_error?.text ?? (state === 'starting' ? 'StarRocks has not scheduled it' : reason || UNKNOWN_PAUSE_REASON);
   const mayBeOnPurpose = halted.some(({ state }) => state === 'unknown-reason' || state === 'by-hand');
+
   return [
     makeProblem({
       code: 'E_LOADS',
@@ -132,6 +150,7 @@ function haltedProblems(halted: readonly LoadJob[]): Problem[] {
 
 function unlistedProblems(world: World, unlisted: readonly RecordedLoad[]): Problem[] {
   if (unlisted[0] === undefined) return [];
+
   const message = `This run could not check that the loads ${loadNames(unlisted)} run: ${whyUnlisted(world, unlisted[0].kind)}.`;
   return [
     makeProblem({ code: 'E_LOADS', message, hint: `Fix that, and run ${quoteCommand('start')}: it resumes them.` }),
@@ -144,13 +163,15 @@ const MAY_HAVE_STOPPED = 'may have stopped while the cluster took no writes';
 function reportRecoveredLoads(run: FinishedRun): LoadReport {
   const { after, desired } = run;
   const isUnfinished = [...reachedMachines(after.hosts).values()].some(({ fe }) => fe.recovery !== undefined);
-  if (isUnfinished || !after.cluster.known) return NOTHING;
+  if (isUnfinished || !after.cluster.known) return EMPTY_REPORT;
+
   const { raised_tables } = recordDuring(run);
   const outdated = listedLoads(after).filter(job => hasOutdatedOffsets(job, raised_tables));
   const halted = listedLoads(after).filter(
     job => !isLoading(job) && job.state !== 'by-hand' && job.state !== 'ended' && !outdated.includes(job),
   );
   const unlisted = LOAD_KINDS.find(kind => !isLoadKindListed(after, kind));
+
   const notes = outdated.map(outdatedOffsetsNote);
   if (halted.length > 0)
     notes.push(
@@ -159,7 +180,8 @@ function reportRecoveredLoads(run: FinishedRun): LoadReport {
   if (unlisted !== undefined) notes.push(unlistedNote(whyUnlisted(after, unlisted), raised_tables));
   if (desired.user !== undefined)
     notes.push(`Materialized views ${MAY_HAVE_STOPPED}. Check those that the user ${desired.user} may not see.`);
-  return { ...NOTHING, notes, statements: statementsOf(halted) };
+
+  return { ...EMPTY_REPORT, notes, statements: statementsOf(halted) };
 }
 
 /** After each transaction, the BE commits the next offsets to the job's consumer group (routine_load_task_executor.cpp). */
@@ -167,14 +189,18 @@ function outdatedOffsetsNote(job: LoadJob): string {
   const { table, group } = job.source ?? {};
   const opening = `The offsets of the routine load ${job.name} are older than the rows of ${table}.`;
   if (isLoading(job)) return `${opening} This run could not pause it, so look for rows that it has loaded twice.`;
+
   const where = group
     ? `the CURRENT-OFFSET that Kafka shows for the group ${group}`
     : "the position of the table's newest rows";
   return `${opening} Do not resume it: it would load rows twice. Stop it, and create it again at ${where}: see .github/actions/deploy/docs/clients.md#kafka.`;
 }
 
-const unlistedNote = (why: string, tables: readonly string[]): string =>
-  `Routine loads, pipes and materialized views ${MAY_HAVE_STOPPED}. They could not be listed: ${why}.${tables.length === 0 ? '' : ` A routine load into ${abbreviateList(tables, 20)} would load rows twice.`}`;
+function unlistedNote(why: string, raisedTables: readonly string[]): string {
+  const danger =
+    raisedTables.length === 0 ? '' : ` A routine load into ${abbreviateList(raisedTables, 20)} would load rows twice.`;
+  return `Routine loads, pipes and materialized views ${MAY_HAVE_STOPPED}. They could not be listed: ${why}.${danger}`;
+}
 
 /** Returns a warning for each routine load of these databases that goes on although a backup should pause it. */
 export const unpausedLoadNotes = (world: World, databases: readonly string[]): string[] =>

@@ -31,26 +31,31 @@ import { findReachedMachine, isNodeResponding, nodeKey, reachedMachines, type Wo
 import type { Deviation } from './deviation.ts';
 
 /** Returns a deviation for each BE that an FE has blacklisted. Its row stays alive, so nothing else shows that. */
-export const blacklistDeviations = (v: ClusterView): Deviation[] =>
-  blacklistedBackends(v).flatMap(node =>
-    [...groupBy(blacklistEntriesForBackend(v.world, node), ({ addedBy }) => addedBy).values()].flatMap(
-      (entries): Deviation[] => {
-        const [{ addedBy }] = entries;
-        // Skip a dead BE that StarRocks has blacklisted by itself: it is already reported as dead.
-        if (addedBy === 'starrocks' && node.row?.alive !== true) return [];
-        return [
-          {
-            kind: 'blacklisted',
-            severity: addedBy === 'run' ? 'error' : 'warning',
-            node: node.key,
-            expected: 'in use for queries and writes',
-            found: `on the blacklist of ${joinWithAnd(entries.map(({ frontendAddress }) => frontendAddress))}, ${AUTHORS[addedBy]}`,
-            ...adviceForBlacklisted(node, addedBy),
-          },
-        ];
+export const blacklistDeviations = (view: ClusterView): Deviation[] =>
+  blacklistedBackends(view).flatMap(node => blacklistDeviationsOfBackend(view.world, node));
+
+/** Returns one deviation for each author of the entries of this BE. */
+function blacklistDeviationsOfBackend(world: World, node: BeNode): Deviation[] {
+  const entriesByAuthor = groupBy(blacklistEntriesForBackend(world, node), ({ addedBy }) => addedBy);
+
+  return [...entriesByAuthor.values()].flatMap((entries): Deviation[] => {
+    const [{ addedBy }] = entries;
+    // Skip a dead BE that StarRocks has blacklisted by itself: it is already reported as dead.
+    if (addedBy === 'starrocks' && node.row?.alive !== true) return [];
+
+    const frontends = joinWithAnd(entries.map(({ frontendAddress }) => frontendAddress));
+    return [
+      {
+        kind: 'blacklisted',
+        severity: addedBy === 'run' ? 'error' : 'warning',
+        node: node.key,
+        expected: 'in use for queries and writes',
+        found: `on the blacklist of ${frontends}, ${AUTHORS[addedBy]}`,
+        ...adviceForBlacklisted(node, addedBy),
       },
-    ),
-  );
+    ];
+  });
+}
 
 const AUTHORS: Readonly<Record<BackendBlacklistEntry['addedBy'], string>> = {
   run: 'where a run has put it for a stop',
@@ -66,6 +71,7 @@ function adviceForBlacklisted(
     const cost = isComputeNode(node) ? 'it gets no queries' : 'writes fail if one more BE stops';
     return way`Unless that run still works, run ${command('start', placeOfNode(node))}: until then, ${cost}.`;
   }
+
   if (addedBy === 'starrocks')
     return {
       hint: 'StarRocks removes the entry when the FE reaches all its ports again. If it stays, check the network between them.',
@@ -94,31 +100,33 @@ export const lostDataDeviations = (desired: ClusterJson, world: World): Deviatio
       ),
     }));
 
-const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
+const keyOfOnlyNode = (nodes: readonly ClusterNode[]): string | null =>
+  nodes.length === 1 ? (nodes[0]?.key ?? null) : null;
 
 /**
  * Warns of settings that somebody changed on running nodes, and that cluster.yaml does not mention. A deploy does not
  * reset them, because somebody may depend on them.
  */
-export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
-  groupDrift(v, isSetByHand).map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) => {
-    const found = `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`;
+export const manuallyChangedSettingWarnings = (view: ClusterView): Deviation[] =>
+  groupDrift(view, isSetByHand).map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) => {
+    const value = `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`;
     const ofDefault = expected_value === '' ? '' : ` of ${expected_value}`;
+
     return {
       kind: 'set-by-hand',
       severity: 'warning',
-      node: keyOf(nodes),
+      node: keyOfOnlyNode(nodes),
       expected: `${name} at its default${ofDefault}`,
-      found,
-      message: `${name} was changed from its default${ofDefault} to ${found}, and is not in cluster.yaml.`,
+      found: value,
+      message: `${name} was changed from its default${ofDefault} to ${value}, and is not in cluster.yaml.`,
       hint: `The next restart reverts it. ${howToKeepValue}`,
     };
   });
 
 /** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
-export const unreadableSettingDeviations = (v: ClusterView): Deviation[] => [
-  ...unreadOfNodes(v),
-  ...(v.desired.variables !== undefined && v.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),
+export const unreadableSettingDeviations = (view: ClusterView): Deviation[] => [
+  ...unreadNodeSettingDeviations(view),
+  ...(view.desired.variables !== undefined && view.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),
 ];
 
 const UNREAD_VARIABLES: Deviation = {
@@ -130,17 +138,19 @@ const UNREAD_VARIABLES: Deviation = {
   hint: 'Look again later: this run has neither compared nor set them.',
 };
 
-function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[] {
+function unreadNodeSettingDeviations({ frontends, backends, world }: ClusterView): Deviation[] {
   const unread = [...frontends, ...backends].flatMap(node => {
     const drift = world.setting_drift_by_node?.[node.key];
     return drift?.known === false ? [{ node, reason: drift.reason }] : [];
   });
-  return [...groupBy(unread, ({ node, reason }) => `${node.service.kind} ${reason}`).values()].map(group => {
+
+  const groups = groupBy(unread, ({ node, reason }) => `${node.service.kind} ${reason}`);
+  return [...groups.values()].map(group => {
     const nodes = group.map(({ node }) => node);
     return {
       kind: 'settings-unread',
       severity: 'warning',
-      node: keyOf(nodes),
+      node: keyOfOnlyNode(nodes),
       expected: `the running settings of ${describeNodes(nodes)}`,
       found: `none, because ${group[0].reason}`,
       hint: 'Look again later: this run has compared only their conf files.',
@@ -148,45 +158,48 @@ function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[]
   });
 }
 
-const byNode = memoize((v: ClusterView) => {
-  const differences = sqlReconcilers.flatMap(([, entry]) => entry.differences(v));
-  const all = differences.flatMap(({ nodeOrHost, deviationIfUnfixed }): Deviation[] => {
+const sqlDeviationsByNode = memoize((view: ClusterView) => {
+  const differences = sqlReconcilers.flatMap(([, reconciler]) => reconciler.differences(view));
+  const deviations = differences.flatMap(({ nodeOrHost, deviationIfUnfixed }): Deviation[] => {
     const node = nodeOrHost === null || typeof nodeOrHost === 'string' ? nodeOrHost : nodeOrHost.key;
     return deviationIfUnfixed === undefined ? [] : [{ severity: 'error', node, ...deviationIfUnfixed }];
   });
-  return groupBy(all, ({ node }) => node ?? '');
+
+  return groupBy(deviations, ({ node }) => node ?? '');
 });
 
 /**
  * Returns the deviations in configuration that is applied with SQL, such as root's password or a location label.
  * @param node `address/service`; null for the whole cluster
  */
-export const sqlManagedConfigDeviations = (v: ClusterView, node: string | null): readonly Deviation[] =>
-  byNode(v).get(node ?? '') ?? [];
+export const sqlManagedConfigDeviations = (view: ClusterView, node: string | null): readonly Deviation[] =>
+  sqlDeviationsByNode(view).get(node ?? '') ?? [];
 
 /** Reports each proxy or monitoring service that does not work, and machines that wrongly have the virtual IP. */
 export const proxyAndMonitoringDeviations = (desired: ClusterJson, after: World): Deviation[] => [
-  ...silentTools(desired, after),
-  ...strayAddresses(desired, after),
+  ...silentToolDeviations(desired, after),
+  ...strayAddressDeviations(desired, after),
 ];
 
-function silentTools(desired: ClusterJson, after: World): Deviation[] {
+function silentToolDeviations(desired: ClusterJson, after: World): Deviation[] {
   return servicePlacementsOf(desired.hosts).tools.flatMap((tool): Deviation[] => {
-    const found = troubleOf(tool, after);
-    if (found === null) return [];
+    const trouble = troubleOf(tool, after);
+    if (trouble === null) return [];
+
     const { host, service, key } = tool;
     const logs = command('logs', { host: host.address, service: service.name });
     const advice = way`${RUN_DEPLOY}: it starts what does not run. If that does not help, read the log: ${logs}.`;
+
     // A change that is not deployed yet is no reason for an alarm.
-    const severity = found === OUTDATED ? 'warning' : 'error';
-    const isNew = found === NO_CONTAINER && findReachedMachine(after.hosts, host.address)?.last_deploy === null;
+    const severity = trouble === OUTDATED ? 'warning' : 'error';
+    const isNew = trouble === NO_CONTAINER && findReachedMachine(after.hosts, host.address)?.last_deploy === null;
     return [
       {
         kind: isNew ? 'missing' : 'silent',
         severity,
         node: key,
         expected: `an answer at ${urlOf(tool)}`,
-        found,
+        found: trouble,
         ...advice,
       },
     ];
@@ -197,26 +210,44 @@ function silentTools(desired: ClusterJson, after: World): Deviation[] {
  * Finds machines that have the virtual IP and should not. Clients then alternate between machines, and lose their
  * connections.
  */
-function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
-  const stray = { kind: 'stray-address', severity: 'error' } as const;
-  const left = [...reachedMachines(hosts)].flatMap(([host, machine]): Deviation[] => {
-    const { keepalived } = machine;
-    if (keepalived?.holds_virtual_ip !== true || runsKeepalived(machine)) return [];
-    const { virtual_ip } = keepalived;
-    const hint = `If cluster.yaml still has keepalived there, deploy. If not, run \`ip address flush to ${virtual_ip}/${isIpv6(virtual_ip) ? 128 : 32}\` there.`;
-    const found = `keepalived was killed, and has left ${virtual_ip} on the machine`;
-    return [
-      { ...stray, node: nodeKey(host, KEEPALIVED), expected: `no ${virtual_ip} without keepalived`, found, hint },
-    ];
-  });
+function strayAddressDeviations(desired: ClusterJson, { hosts }: World): Deviation[] {
+  const leftBehind = addressesLeftByKeepalived(hosts);
+  if (leftBehind.length > 0) return leftBehind;
+
   const address = virtualIpOf(desired.hosts)?.address;
   const holders = address === undefined ? [] : virtualIpHolders(address, hosts);
-  if (left.length > 0 || holders.length < 2) return left;
-  const hint =
-    'Let IP protocol 112 (VRRP) pass between these machines, in their firewalls and in those of the network.';
+  if (holders.length < 2) return [];
+
   return [
-    { ...stray, node: null, expected: `${address} on one machine`, found: `it is on ${holders.join(' and ')}`, hint },
+    {
+      kind: 'stray-address',
+      severity: 'error',
+      node: null,
+      expected: `${address} on one machine`,
+      found: `it is on ${holders.join(' and ')}`,
+      hint: 'Let IP protocol 112 (VRRP) pass between these machines, in their firewalls and in those of the network.',
+    },
   ];
+}
+
+function addressesLeftByKeepalived(hosts: World['hosts']): Deviation[] {
+  return [...reachedMachines(hosts)].flatMap(([host, machine]): Deviation[] => {
+    const { keepalived } = machine;
+    if (keepalived?.holds_virtual_ip !== true || runsKeepalived(machine)) return [];
+
+    const { virtual_ip } = keepalived;
+    const prefixLength = isIpv6(virtual_ip) ? 128 : 32;
+    return [
+      {
+        kind: 'stray-address',
+        severity: 'error',
+        node: nodeKey(host, KEEPALIVED),
+        expected: `no ${virtual_ip} without keepalived`,
+        found: `keepalived was killed, and has left ${virtual_ip} on the machine`,
+        hint: `If cluster.yaml still has keepalived there, deploy. If not, run \`ip address flush to ${virtual_ip}/${prefixLength}\` there.`,
+      },
+    ];
+  });
 }
 
 type Row = Readonly<Record<string, string>>;
@@ -224,27 +255,29 @@ type Row = Readonly<Record<string, string>>;
 /** Returns one row of the status table for each monitoring service. */
 export const monitoringTableRows = (desired: ClusterJson, after: World): Row[] =>
   servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
-    isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...stateOf(tool, after) },
+    isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...urlAndStateOf(tool, after) },
   );
 
 /** Returns one row for each proxy through which clients connect. */
 export const proxyTableRows = (desired: ClusterJson, after: World): Row[] =>
   servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
-    isProxy(tool.service.name) ? { 'For clients': nameOf(tool, after), ...stateOf(tool, after) } : [],
+    isProxy(tool.service.name) ? { 'For clients': proxyNameOf(tool, after), ...urlAndStateOf(tool, after) } : [],
   );
 
 /**
  * Returns a proxy's name for the status table. For keepalived it adds the host, because all instances share one URL.
  */
-function nameOf(
+function proxyNameOf(
   { host, service: { kind, moving_address } }: ServicePlacement<AuxiliaryService>,
   { hosts }: World,
 ): string {
   if (moving_address === undefined) return kind;
-  return `${kind} on ${host.address}${virtualIpHolders(moving_address, hosts).includes(host.address) ? ' (has the virtual IP)' : ''}`;
+
+  const hasVirtualIp = virtualIpHolders(moving_address, hosts).includes(host.address);
+  return `${kind} on ${host.address}${hasVirtualIp ? ' (has the virtual IP)' : ''}`;
 }
 
-const stateOf = (tool: ServicePlacement<AuxiliaryService>, after: World): Row => ({
+const urlAndStateOf = (tool: ServicePlacement<AuxiliaryService>, after: World): Row => ({
   URL: urlOf(tool),
   State: after.hosts[tool.host.address]?.known === true ? (troubleOf(tool, after) ?? 'answers') : 'unknown',
 });
@@ -262,16 +295,18 @@ function troubleOf(
 ): string | null {
   const machine = findReachedMachine(hosts, host.address);
   if (machine === undefined) return null;
-  const { containers, listeners } = machine;
-  const container = containers.find(one => one.service === service.name);
+
   const ports = Object.values(openedPorts(service));
-  const taken = listeners.find(({ port, service: by }) => ports.includes(port) && by !== service.name);
-  if (taken !== undefined) return `port ${taken.port} is in use by ${taken.service ?? taken.owner_process}`;
+  const rival = machine.listeners.find(listener => ports.includes(listener.port) && listener.service !== service.name);
+  if (rival !== undefined) return `port ${rival.port} is in use by ${rival.service ?? rival.owner_process}`;
+
+  const container = machine.containers.find(candidate => candidate.service === service.name);
   if (container === undefined) return NO_CONTAINER;
   if (container.state !== 'running') {
     const code = container.exit === undefined ? '' : `, and its last exit code was ${container.exit.code}`;
     return `its container ${containerStatePhrase(container)}${code}`;
   }
   if (container.digest !== service.digest) return OUTDATED;
+
   return isNodeResponding(node_answers, key) ? null : 'no answer';
 }

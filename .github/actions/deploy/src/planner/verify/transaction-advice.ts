@@ -27,8 +27,9 @@ export function adviceForTransactions(
   leader: string | null,
   [oldest, ...others]: Transactions,
 ): Advice {
-  const { is_prepared, seconds_until_timeout: left, database } = oldest;
-  const timeout = left === null ? 'at its timeout' : `in ${roughDuration(left)}`;
+  const { is_prepared, seconds_until_timeout, database } = oldest;
+  const timeout = seconds_until_timeout === null ? 'at its timeout' : `in ${roughDuration(seconds_until_timeout)}`;
+
   return anyOf(
     is_prepared
       ? anyOf(
@@ -47,13 +48,14 @@ export function overdueLoadNotes(
   [oldest, ...others]: readonly OpenTransaction[],
 ): string[] {
   if (oldest === undefined) return [];
-  const all: Transactions = [oldest, ...others];
-  const sentences = [
-    `The run waited ${BE_STOP_SECONDS} s for ${describeTransactions(all)}, and went on.`,
-    oldest.is_prepared ? adviceForTransactions(desired, cluster.known ? cluster.value.leader : null, all).hint : [],
-    all.every(({ is_prepared }) => is_prepared) ? [] : 'A load may have failed with its BE.',
-  ];
-  return [sentences.flat().join(' ')];
+
+  const transactions: Transactions = [oldest, ...others];
+  const leader = cluster.known ? cluster.value.leader : null;
+
+  const sentences = [`The run waited ${BE_STOP_SECONDS} s for ${describeTransactions(transactions)}, and went on.`];
+  if (oldest.is_prepared) sentences.push(adviceForTransactions(desired, leader, transactions).hint);
+  if (transactions.some(({ is_prepared }) => !is_prepared)) sentences.push('A load may have failed with its BE.');
+  return [sentences.join(' ')];
 }
 
 /** No statement of SQL ends a prepared transaction. Another FE redirects to the leader, and curl asks for the password. */
@@ -63,7 +65,7 @@ function rollbackCommand(
   { database, label }: OpenTransaction,
 ): string {
   const address = leader ?? hosts.find(({ fe }) => fe !== null)?.address ?? '';
-  const [login, ...headers] = [user, `db: ${database.name}`, `label: ${label}`].map(shellQuote);
   const url = shellQuote(`http://${hostPort(address, fe_ports.http_port)}/api/transaction/rollback`);
-  return `curl --location-trusted -u ${login} -X POST ${headers.map(header => `-H ${header}`).join(' ')} ${url}`;
+  const headers = [`db: ${database.name}`, `label: ${label}`].map(header => `-H ${shellQuote(header)}`);
+  return `curl --location-trusted -u ${shellQuote(user)} -X POST ${headers.join(' ')} ${url}`;
 }

@@ -18,6 +18,12 @@ interface RowSnapshot {
   readonly comparedColumns: readonly Trait[];
 }
 
+interface ChangedColumn {
+  readonly name: string;
+  readonly before: string;
+  readonly after: string;
+}
+
 /**
  * Returns a finding for each node whose row changed although no step named it. An election does not count: roles move,
  * and an FE that loses the leadership exits and restarts (seen on a real FE).
@@ -29,35 +35,43 @@ export function unexpectedMemberChanges(
   named: ReadonlySet<string>,
 ): Deviation[] {
   if (!before.cluster.known) return [];
-  const led = after.leaders_during_run ?? [];
-  const restarting = new Set(led.length > 1 ? led : []);
-  const now = new Map(nodes(declared, after, restarting).map(node => [node.nodeKey, node]));
+
+  const leaders = after.leaders_during_run ?? [];
+  const restarting = new Set(leaders.length > 1 ? leaders : []);
+  const snapshotsAfter = new Map(snapshotRows(declared, after, restarting).map(node => [node.nodeKey, node]));
+
   // A BE keeps its id when a step gives it the new address of its machine.
-  const moved = new Set([...now.values()].flatMap(node => (named.has(node.nodeKey) ? (idOf(node) ?? []) : [])));
+  const namedIds = new Set(
+    [...snapshotsAfter.values()].flatMap(node => (named.has(node.nodeKey) ? (idOf(node) ?? []) : [])),
+  );
+  const isNamed = (node: RowSnapshot): boolean => named.has(node.nodeKey) || namedIds.has(idOf(node) ?? '');
   // Ignore the old address of a BE that has moved: a later step may drop that row if the BE's storage is gone.
-  const former = formerPlaces(declared, before, named);
-  return nodes(declared, before.cluster.value, restarting)
-    .filter(node => !former.has(node.endpoint))
-    .filter(node => !named.has(node.nodeKey) && !moved.has(idOf(node) ?? '') && !startedBefore(node, before))
+  const formerEndpoints = formerEndpointsOf(declared, before, named);
+
+  return snapshotRows(declared, before.cluster.value, restarting)
+    .filter(node => !formerEndpoints.has(node.endpoint))
+    .filter(node => !isNamed(node) && !startedBefore(node, before))
     .flatMap(node => {
-      const differing = differences(node, now.get(node.nodeKey));
-      if (differing.length === 0) return [];
-      const text = (at: 1 | 2) => differing.map(([name, ...values]) => `${name} ${values[at - 1]}`).join(', ');
-      return [
-        {
-          kind: 'changed-although-not-named',
-          severity: 'error',
-          node: node.nodeKey,
-          expected: text(1),
-          found: text(2),
-          hint: 'No step touched this node: check who else works on the cluster, and read its log.',
-        } satisfies Deviation,
-      ];
+      const changes = changedColumns(node, snapshotsAfter.get(node.nodeKey));
+      return changes.length === 0 ? [] : [changeDeviation(node, changes)];
     });
 }
 
+const changeDeviation = ({ nodeKey }: RowSnapshot, changes: readonly ChangedColumn[]): Deviation => ({
+  kind: 'changed-although-not-named',
+  severity: 'error',
+  node: nodeKey,
+  expected: changes.map(({ name, before }) => `${name} ${before}`).join(', '),
+  found: changes.map(({ name, after }) => `${name} ${after}`).join(', '),
+  hint: 'No step touched this node: check who else works on the cluster, and read its log.',
+});
+
 /** Returns `address:port` that the named nodes had, if their machines have other addresses now. */
-function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named: ReadonlySet<string>): Set<string> {
+function formerEndpointsOf(
+  declared: readonly CompiledHost[],
+  { hosts }: World,
+  named: ReadonlySet<string>,
+): Set<string> {
   const places = servicePlacementsOf(declared).nodes.filter(({ key }) => named.has(key));
   return new Set(
     places.flatMap(place => {
@@ -77,13 +91,14 @@ function startedBefore({ nodeKey, startTime }: RowSnapshot, { hosts }: World): b
   return container !== undefined && isRestartUnseenByLeader(container.started_at, startTime);
 }
 
-function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [string, string, string])[] {
-  if (is === undefined) return [['row', 'present', 'gone']];
+function changedColumns(before: RowSnapshot, after: RowSnapshot | undefined): ChangedColumn[] {
+  if (after === undefined) return [{ name: 'row', before: 'present', after: 'gone' }];
   // A node that was down may recover on its own, and then its whole row changes.
-  if (!was.alive) return [];
-  return was.comparedColumns.flatMap(([name, value], at) => {
-    const found = is.comparedColumns[at]?.[1] ?? null;
-    return found === value ? [] : [[name, value ?? 'NULL', found ?? 'NULL'] as const];
+  if (!before.alive) return [];
+
+  return before.comparedColumns.flatMap(([name, oldValue], index) => {
+    const newValue = after.comparedColumns[index]?.[1] ?? null;
+    return newValue === oldValue ? [] : [{ name, before: oldValue ?? 'NULL', after: newValue ?? 'NULL' }];
   });
 }
 
@@ -91,32 +106,33 @@ function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [
  * Returns a snapshot of each FE and BE row. Its key is `address/service`, or `address:port` for an undeclared node.
  * @param restarting hosts whose FEs may have restarted after an election
  */
-function nodes(
+function snapshotRows(
   declared: readonly CompiledHost[],
   rows: ClusterStatusRows,
   restarting: ReadonlySet<string>,
 ): RowSnapshot[] {
   const keys = new Map(servicePlacementsOf(declared).nodes.map(place => [declaredEndpoint(place), place.key]));
-  const seen = (row: FrontendRow | BackendRow, comparedColumns: readonly Trait[]): RowSnapshot => ({
+  const snapshotOf = (row: FrontendRow | BackendRow, comparedColumns: readonly Trait[]): RowSnapshot => ({
     nodeKey: keys.get(memberEndpoint(row)) ?? memberEndpoint(row),
     endpoint: memberEndpoint(row),
     alive: row.alive,
     startTime: reportedStartTime(row),
     comparedColumns,
   });
+
   return [
-    ...rows.frontends.map(row => seen(row, frontendTraits(row, restarting.has(row.host)))),
-    ...rows.backends.map(row => seen(row, backendTraits(row))),
+    ...rows.frontends.map(row => snapshotOf(row, frontendTraits(row, restarting.has(row.host)))),
+    ...rows.backends.map(row => snapshotOf(row, backendTraits(row))),
   ];
 }
 
-const frontendTraits = (row: FrontendRow, restarting: boolean): Trait[] => [
+const frontendTraits = (row: FrontendRow, mayRestart: boolean): Trait[] => [
   ['Alive', String(row.alive)],
   ['Name', row.name],
   ['EditLogPort', String(row.edit_log_port)],
   ['QueryPort', String(row.query_port)],
   ['Role', row.role === 'LEADER' ? 'FOLLOWER' : row.role],
-  ...(restarting ? [] : [['StartTime', row.start_time] as const]),
+  ...(mayRestart ? [] : [['StartTime', row.start_time] as const]),
   ['Version', row.version],
 ];
 

@@ -1,6 +1,6 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { anyOf, byHand, command, way } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, byHand, command, way } from '#compiler/health/way-out.ts';
 import {
   type ClusterView,
   frontendRoleDiffers,
@@ -38,7 +38,7 @@ import {
   type World,
 } from '../world/world.ts';
 import { overwrittenFileDeviations } from './adopted-deviations.ts';
-import type { Deviation, DeviationKind } from './deviation.ts';
+import type { Deviation } from './deviation.ts';
 import { drainDeviation } from './drains.ts';
 import { healthDeviations } from './health-deviations.ts';
 import {
@@ -64,56 +64,81 @@ export function verifyCluster(
   after: World,
   named: ReadonlySet<string>,
 ): Deviation[] {
-  const v = readOnlyView(desired, after);
-  const own = withoutOtherClusters(desired, after);
-  const { hosts } = own;
-  if (!after.cluster.known) {
-    const down = hosts.flatMap(host => silent(host, after)).map(stoppedOnPurpose(readOnlyView(desired, after)));
-    return [
-      ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
-      ...lostDataDeviations(own, after),
-      ...overwrittenFileDeviations(v),
-      ...strandedFrontendDeviations(v),
-      ...healthDeviations(readOnlyView(own, after)),
-      ...down.filter(
-        ({ node, hint }) =>
-          hint === START_ADVICE.hint || hint === RESUME_REBOOT_HINT || errorAnswerOf(after, node ?? '') !== null,
-      ),
-      ...proxyAndMonitoringDeviations(own, after),
-    ];
-  }
-  const rows = after.cluster.value;
-  // Such a node cannot answer, and is reported as missing.
-  const undeployed = new Set([...v.frontends, ...v.backends].filter(wasNodeNeverDeployed).map(({ key }) => key));
-  const found = [
-    ...clusterAsWhole(v, rows),
-    ...heldBalanceDeviations(desired, after),
-    ...blacklistDeviations(v),
-    ...identities(own, after, rows),
-    ...strandedFrontendDeviations(v),
-    ...overwrittenFileDeviations(v),
-    ...lostDataDeviations(own, after),
-    ...hosts.flatMap(host => [
-      ...(host.fe === null ? [] : frontend(v, host, host.fe, rows)),
-      ...host.be.flatMap(be => backend(v, host, be, rows)),
-      ...silent(host, after).filter(({ node }) => !undeployed.has(node ?? '')),
-      ...otherImages(host, after),
-      ...disksLostSet(host, after),
+  const view = readOnlyView(desired, after);
+  const ownCluster = withoutOtherClusters(desired, after);
+
+  const deviations = after.cluster.known
+    ? deviationsWithRows(view, ownCluster, after.cluster.value, { before, named })
+    : deviationsWithoutRows(view, ownCluster, after.cluster.reason);
+  return [...deviations, ...proxyAndMonitoringDeviations(ownCluster, after)];
+}
+
+/**
+ * Returns what the machines alone show, when no FE has answered with the leader's rows.
+ * @param ownCluster the declaration without the machines of other clusters
+ */
+function deviationsWithoutRows(view: ClusterView, ownCluster: ClusterJson, reason: string): Deviation[] {
+  const { desired, world } = view;
+  const ownView = readOnlyView(ownCluster, world);
+  const hasMachinesOfOtherCluster = ownCluster.hosts.length < desired.hosts.length;
+
+  const silentNodes = ownCluster.hosts
+    .flatMap(host => silentNodeDeviations(host, world))
+    .map(deviation => explainStoppedNode(view, deviation));
+  const hasKnownCause = ({ node, hint }: Deviation): boolean =>
+    hint === START_ADVICE.hint || hint === RESUME_REBOOT_HINT || errorAnswerOf(world, node ?? '') !== null;
+
+  return [
+    ...explainMissingRows(ownView, reason, hasMachinesOfOtherCluster),
+    ...lostDataDeviations(ownCluster, world),
+    ...overwrittenFileDeviations(view),
+    ...strandedFrontendDeviations(view),
+    ...healthDeviations(ownView),
+    ...silentNodes.filter(hasKnownCause),
+  ];
+}
+
+/**
+ * Compares the leader's rows and the machines with the declaration, and with the rows from before the run.
+ * @param ownCluster the declaration without the machines of other clusters
+ */
+function deviationsWithRows(
+  view: ClusterView,
+  ownCluster: ClusterJson,
+  rows: ClusterStatusRows,
+  { before, named }: { readonly before: World | null; readonly named: ReadonlySet<string> },
+): Deviation[] {
+  const { desired, world } = view;
+  // A node that was never deployed cannot answer, and is reported as missing.
+  const undeployed = new Set([...view.frontends, ...view.backends].filter(wasNodeNeverDeployed).map(({ key }) => key));
+
+  const deviations = [
+    ...clusterWideDeviations(view, rows),
+    ...heldBalanceDeviations(desired, world),
+    ...blacklistDeviations(view),
+    ...clusterIdDeviations(ownCluster, world, rows),
+    ...strandedFrontendDeviations(view),
+    ...overwrittenFileDeviations(view),
+    ...lostDataDeviations(ownCluster, world),
+    ...ownCluster.hosts.flatMap(host => [
+      ...(host.fe === null ? [] : frontendDeviations(view, host, host.fe, rows)),
+      ...host.be.flatMap(be => backendDeviations(view, host, be, rows)),
+      ...silentNodeDeviations(host, world).filter(({ node }) => !undeployed.has(node ?? '')),
+      ...wrongImages(host, world),
+      ...disksLostSet(host, world),
     ]),
-    ...undeclared(v),
-    ...healthDeviations(readOnlyView(own, after)),
-    ...manuallyChangedSettingWarnings(v),
+    ...undeclaredMemberDeviations(view),
+    ...healthDeviations(readOnlyView(ownCluster, world)),
+    ...manuallyChangedSettingWarnings(view),
     ...(before === null
       ? []
-      : unexpectedMemberChanges([...desired.hosts, ...after.leaving_hosts], before, rows, named)),
+      : unexpectedMemberChanges([...desired.hosts, ...world.leaving_hosts], before, rows, named)),
   ];
+
   // Report unreadable settings only if there is no error: a failed node can be their cause, and matters more.
-  const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadableSettingDeviations(v);
-  return [
-    ...found.map(stoppedOnPurpose(readOnlyView(desired, after))),
-    ...unread,
-    ...proxyAndMonitoringDeviations(own, after),
-  ];
+  const hasError = deviations.some(({ severity }) => severity === 'error');
+  const unread = hasError ? [] : unreadableSettingDeviations(view);
+  return [...deviations.map(deviation => explainStoppedNode(view, deviation)), ...unread];
 }
 
 /**
@@ -129,27 +154,38 @@ const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJs
 
 /**
  * Explains why no leader answers, with advice.
- * @param elsewhere some declared machines belong to another cluster, which may be the reason
+ * @param hasMachinesOfOtherCluster some declared machines belong to another cluster, which may be the reason
  */
-function withoutLeader(v: ClusterView, reason: string, elsewhere: boolean): Deviation[] {
-  const { frontends, world } = v;
-  if (isMajorityLost(v)) return [finding('unknown', null, "the leader's rows", reason, lostMajorityProblem(v).hint)];
-  const full = frontends.filter(({ key }) => isAtConnectionLimit(world, key));
-  const mayLead = full.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) || !frontends.some(isDown);
-  if (full.length > 0 && mayLead)
-    return [finding('unknown', null, "the leader's rows", 'no FE that takes a login', 'Free a connection first.')];
-  if (frontends.some(({ key }) => isTimedOutAnswer(world.node_answers[key])))
-    return [finding('unknown', null, "the leader's rows", reason, 'Look again in a minute: FEs are slow to answer.')];
-  if (frontends.some(node => !wasNodeNeverDeployed(node))) {
+function explainMissingRows(view: ClusterView, reason: string, hasMachinesOfOtherCluster: boolean): Deviation[] {
+  const { frontends, world } = view;
+  const missingRows = (why: string, hint: string): Deviation[] => [
+    errorDeviation({ kind: 'unknown', node: null, expected: "the leader's rows", found: why, hint }),
+  ];
+
+  if (isMajorityLost(view)) return missingRows(reason, lostMajorityProblem(view).hint);
+
+  const fullFrontends = frontends.filter(({ key }) => isAtConnectionLimit(world, key));
+  const mayHaveLeader =
+    fullFrontends.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) || !frontends.some(isDown);
+  if (fullFrontends.length > 0 && mayHaveLeader)
+    return missingRows('no FE that takes a login', 'Free a connection first.');
+
+  const hasSlowFrontend = frontends.some(({ key }) => isTimedOutAnswer(world.node_answers[key]));
+  if (hasSlowFrontend) return missingRows(reason, 'Look again in a minute: FEs are slow to answer.');
+
+  const wasDeployed = frontends.some(node => !wasNodeNeverDeployed(node));
+  if (wasDeployed) {
     const hint = frontends.some(({ machine }) => machine === null)
       ? 'Make every machine reachable, then start the follower FEs that are down: more than half of them must run.'
-      : startFollowers;
-    return [finding('unknown', null, "the leader's rows", reason, hint)];
+      : START_FOLLOWERS_HINT;
+    return missingRows(reason, hint);
   }
-  const [disk] = frontends.flatMap(node => missingDataDiskOf(node) ?? []);
-  if (disk !== undefined) return [finding('unknown', null, "the leader's rows", reason, disk.advice.hint)];
-  const hint = `Run ${quoteCommand('deploy')}: it bootstraps the cluster.`;
-  return elsewhere ? [] : [finding('unknown', null, "the leader's rows", 'no FE was deployed yet', hint)];
+
+  const [missingDisk] = frontends.flatMap(node => missingDataDiskOf(node) ?? []);
+  if (missingDisk !== undefined) return missingRows(reason, missingDisk.advice.hint);
+
+  if (hasMachinesOfOtherCluster) return [];
+  return missingRows('no FE was deployed yet', `Run ${quoteCommand('deploy')}: it bootstraps the cluster.`);
 }
 
 const START_ADVICE = way`Run ${command('start')}. To keep it down, set \`maintenance: true\` at its host in cluster.yaml.`;
@@ -160,53 +196,65 @@ const RESUME_REBOOT_HINT = `A deploy starts it. ${quoteCommand('reboot')} does t
  * Adds to a deviation that the node was stopped on purpose, if its container has exited. Docker would have restarted a
  * container that exited on its own.
  */
-const stoppedOnPurpose =
-  ({ world: { hosts }, frontends, backends }: ClusterView) =>
-  (one: Deviation): Deviation => {
-    if ((one.kind !== 'dead' && one.kind !== 'silent') || one.node === null || one.severity !== 'error') return one;
-    if (findNodeContainer(hosts, one.node)?.state !== 'exited') return one;
-    const node = [...frontends, ...backends].find(({ key }) => key === one.node);
-    if (node !== undefined && isKeptFromStarting(node)) return { ...one, found: `${one.found}: it cannot start` };
-    const machine = hosts[one.node.split('/')[0] ?? ''];
-    const { reboot_phase = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
-    if (reboot_phase === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, ...START_ADVICE };
-    const ended = lock === null ? ', and ended too early' : '';
-    return { ...one, found: `${one.found}: a run stopped it to reboot the machine${ended}`, hint: RESUME_REBOOT_HINT };
-  };
+function explainStoppedNode({ world: { hosts }, frontends, backends }: ClusterView, deviation: Deviation): Deviation {
+  const { kind, severity, node: key, found } = deviation;
+  const isNodeDown = (kind === 'dead' || kind === 'silent') && severity === 'error';
+  if (!isNodeDown || key === null || findNodeContainer(hosts, key)?.state !== 'exited') return deviation;
+
+  const node = [...frontends, ...backends].find(candidate => candidate.key === key);
+  if (node !== undefined && isKeptFromStarting(node)) return { ...deviation, found: `${found}: it cannot start` };
+
+  const machine = hosts[key.split('/')[0] ?? ''];
+  const { reboot_phase = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
+  if (reboot_phase === 'done') return { ...deviation, found: `${found}: it was stopped on purpose`, ...START_ADVICE };
+
+  const ended = lock === null ? ', and ended too early' : '';
+  return { ...deviation, found: `${found}: a run stopped it to reboot the machine${ended}`, hint: RESUME_REBOOT_HINT };
+}
 
 /** The advice for a dead or silent node. It does not point to the logs, because the whole machine may be down. */
 const DIAGNOSE_HINT = `Run ${quoteCommand('diagnose')}: it names the cause.`;
 
-const startFollowers = 'Start the follower FEs that are down: more than half of them must run before one can lead.';
+const START_FOLLOWERS_HINT =
+  'Start the follower FEs that are down: more than half of them must run before one can lead.';
 
-const finding = (
-  kind: DeviationKind,
-  node: string | null,
-  expected: string,
-  found: string,
-  hint: string,
-  severity: Deviation['severity'] = 'error',
-): Deviation => ({ kind, severity, node, expected, found, hint });
+const errorDeviation = ({ kind, ...details }: Omit<Deviation, 'severity'>): Deviation => ({
+  kind,
+  severity: 'error',
+  ...details,
+});
 
-function clusterAsWhole(v: ClusterView, rows: ClusterStatusRows): Deviation[] {
-  const found: Deviation[] = [];
-  if (rows.leader === null) {
-    found.push(finding('no-leader', null, 'one FE with Role LEADER', 'no row says LEADER', startFollowers));
-  }
-  found.push(...sqlManagedConfigDeviations(v, null));
-  return found;
+function clusterWideDeviations(view: ClusterView, rows: ClusterStatusRows): Deviation[] {
+  const sqlDeviations = sqlManagedConfigDeviations(view, null);
+  if (rows.leader !== null) return [...sqlDeviations];
+
+  const noLeader = errorDeviation({
+    kind: 'no-leader',
+    node: null,
+    expected: 'one FE with Role LEADER',
+    found: 'no row says LEADER',
+    hint: START_FOLLOWERS_HINT,
+  });
+  return [noLeader, ...sqlDeviations];
 }
 
 /** Reports tablet balancing that an interrupted release change has left off. A later run restores it. */
 export function heldBalanceDeviations(desired: ClusterJson, after: World): Deviation[] {
-  const noted = desired.hosts.filter(
+  const hostsWithSavedSettings = desired.hosts.filter(
     ({ address }) => findReachedMachine(after.hosts, address)?.fe.state.settings_before_upgrade != null,
   );
-  if (noted.length === 0) return [];
-  const where = noted.map(host => host.address).join(', ');
-  const found = `its old settings are saved on ${where}, and nobody has restored them`;
-  const hint = 'Deploy: it finishes the upgrade or the revert, then restores tablet balancing.';
-  return [finding('balance-held', null, 'tablet balancing as it was before the release changed', found, hint)];
+  if (hostsWithSavedSettings.length === 0) return [];
+
+  const addresses = hostsWithSavedSettings.map(host => host.address).join(', ');
+  return [
+    errorDeviation({
+      kind: 'balance-held',
+      node: null,
+      expected: 'tablet balancing as it was before the release changed',
+      found: `its old settings are saved on ${addresses}, and nobody has restored them`,
+      hint: 'Deploy: it finishes the upgrade or the revert, then restores tablet balancing.',
+    }),
+  ];
 }
 
 /**
@@ -216,207 +264,264 @@ export function heldBalanceDeviations(desired: ClusterJson, after: World): Devia
 function disksLostSet(host: CompiledHost, after: World): Deviation[] {
   const machine = after.hosts[host.address];
   if (host.disks_lost !== true || machine?.known !== true) return [];
-  if (host.be.some(be => !isComputeService(be) && machine.value.be[be.name]?.storage !== 'whole')) return [];
-  const hint = 'Remove that line from cluster.yaml: a disk that is not mounted would count as lost too.';
-  const found = '`disks_lost: true`, and all its storage folders have data';
-  return [finding('disks-lost-set', host.address, 'no lost disk', found, hint, 'warning')];
+
+  const lacksData = host.be.some(be => !isComputeService(be) && machine.value.be[be.name]?.storage !== 'whole');
+  if (lacksData) return [];
+
+  return [
+    {
+      kind: 'disks-lost-set',
+      severity: 'warning',
+      node: host.address,
+      expected: 'no lost disk',
+      found: '`disks_lost: true`, and all its storage folders have data',
+      hint: 'Remove that line from cluster.yaml: a disk that is not mounted would count as lost too.',
+    },
+  ];
 }
 
 /**
- * Reports nodes with the id of another cluster. An FE with empty metadata and no helper founds a second cluster, which
- * looks healthy on its own port (seen on a real FE).
+ * Reports nodes with the id of another cluster. An FE with empty metadata and no helper bootstraps a second cluster,
+ * which looks healthy on its own port (seen on a real FE).
  */
-function identities(desired: ClusterJson, after: World, rows: ClusterStatusRows): Deviation[] {
+function clusterIdDeviations(desired: ClusterJson, after: World, rows: ClusterStatusRows): Deviation[] {
   const ids = new Set(rows.frontends.map(row => row.cluster_id));
-  const id = [...ids].join(', ');
+  const idList = [...ids].join(', ');
   const hint = 'Stop that node before other nodes join it; its data folders stay, and `plan` shows how it rejoins.';
-  const foreign = (node: string, what: string, other: string | null | undefined) =>
-    other === null || other === undefined || ids.has(other)
-      ? []
-      : [finding('second-cluster', node, `cluster id ${id}`, `${what} of cluster ${other}`, hint)];
-  const mixed = ids.size > 1 ? [finding('second-cluster', null, 'one cluster id', `FEs with ${id}`, hint)] : [];
-  return mixed.concat(
-    desired.hosts.flatMap(host => {
-      const machine = after.hosts[host.address];
-      if (machine?.known !== true) return [];
-      const { fe, be } = machine.value;
-      return [
-        ...(host.fe === null ? [] : foreign(nodeKey(host.address, host.fe.name), 'metadata', fe.cluster_id)),
-        ...host.be.flatMap(({ name }) => foreign(nodeKey(host.address, name), 'storage', be[name]?.cluster_id)),
-      ];
-    }),
-  );
+  const secondCluster = (node: string | null, expected: string, found: string): Deviation =>
+    errorDeviation({ kind: 'second-cluster', node, expected, found, hint });
+
+  const foreignData = (node: string, noun: string, idInData: string | null | undefined): Deviation[] => {
+    if (idInData === null || idInData === undefined || ids.has(idInData)) return [];
+    return [secondCluster(node, `cluster id ${idList}`, `${noun} of cluster ${idInData}`)];
+  };
+
+  const deviations = ids.size > 1 ? [secondCluster(null, 'one cluster id', `FEs with ${idList}`)] : [];
+  for (const host of desired.hosts) {
+    const machine = after.hosts[host.address];
+    if (machine?.known !== true) continue;
+
+    const { fe, be } = machine.value;
+    if (host.fe !== null)
+      deviations.push(...foreignData(nodeKey(host.address, host.fe.name), 'metadata', fe.cluster_id));
+    for (const { name } of host.be)
+      deviations.push(...foreignData(nodeKey(host.address, name), 'storage', be[name]?.cluster_id));
+  }
+
+  return deviations;
 }
 
 function wrongVersion({ desired, frontends, backends }: ClusterView, key: string, version: string | null): Deviation[] {
   if (version === null || releaseInVersion(version) === desired.version) return [];
-  const node = [...frontends, ...backends].find(one => one.key === key);
+
+  const node = [...frontends, ...backends].find(candidate => candidate.key === key);
   if (node !== undefined && observedReleases(node).reported === desired.version) return [];
 
   const hint = 'Deploy again. If the image has a tag or digest of its own, write its version into cluster.yaml.';
-  return [finding('wrong-version', key, desired.version, version, hint)];
+  return [errorDeviation({ kind: 'wrong-version', node: key, expected: desired.version, found: version, hint })];
 }
 
 /**
  * Reports containers whose image somebody changed by hand. A deploy misses that, because it compares only the digest in
  * the container's label.
  */
-function otherImages(host: CompiledHost, after: World): Deviation[] {
+function wrongImages(host: CompiledHost, after: World): Deviation[] {
   const { address } = host;
   const machine = after.hosts[address];
   if (machine?.known !== true) return [];
+
   return nodeServicesOf(host).flatMap(({ name, digest, image }) => {
-    const container = machine.value.containers.find(one => one.service === name && one.digest === digest);
+    const container = machine.value.containers.find(
+      candidate => candidate.service === name && candidate.digest === digest,
+    );
     if (container === undefined || container.image === image) return [];
+
+    const node = nodeKey(address, name);
     const advice = way`${byHand('remove-container', `stop and remove that container on ${address}`)} (its data stays), then ${RUN_DEPLOY}: that creates it again.`;
-    return [{ ...finding('wrong-image', nodeKey(address, name), image, container.image, ''), ...advice }];
+    return [errorDeviation({ kind: 'wrong-image', node, expected: image, found: container.image, ...advice })];
   });
 }
 
-function wrongPorts(node: string, hint: string, pairs: readonly (readonly [string, number, number])[]): Deviation[] {
+type ComparedPort = readonly [name: string, declared: number, reported: number];
+
+function wrongPorts(node: string, hint: string, ports: readonly ComparedPort[]): Deviation[] {
   // StarRocks shows 0 or -1 as a node's ports until its first heartbeat, so ignore these values.
-  const wrong = pairs.filter(([, expected, found]) => found > 0 && found !== expected);
+  const wrong = ports.filter(([, declared, reported]) => reported > 0 && reported !== declared);
   if (wrong.length === 0) return [];
-  const text = (at: 1 | 2) => wrong.map(pair => `${pair[0]} ${pair[at]}`).join(', ');
-  return [finding('wrong-ports', node, text(1), text(2), hint)];
+
+  const expected = wrong.map(([name, declared]) => `${name} ${declared}`).join(', ');
+  const found = wrong.map(([name, , reported]) => `${name} ${reported}`).join(', ');
+  return [errorDeviation({ kind: 'wrong-ports', node, expected, found, hint })];
 }
 
 /** Replaces the hint for a host in maintenance, where neither a deploy nor `diagnose` helps. */
-const unlessInMaintenance =
-  (host: CompiledHost) =>
-  (one: Deviation): Deviation =>
-    host.maintenance ? { ...one, ...anyOf('Its host is in maintenance.', adviceForAbsentMachine(host)) } : one;
+const withMaintenanceAdvice = (host: CompiledHost, deviation: Deviation): Deviation =>
+  host.maintenance
+    ? { ...deviation, ...anyOf('Its host is in maintenance.', adviceForAbsentMachine(host)) }
+    : deviation;
 
-function dead(node: string, host: CompiledHost, errMsg: string): Deviation {
-  const why = errMsg === '' ? 'Alive false' : `Alive false, ErrMsg ${errMsg}`;
-  const found = finding('dead', node, 'Alive true', why, DIAGNOSE_HINT);
-  return host.maintenance ? { ...unlessInMaintenance(host)(found), severity: 'warning', in_maintenance: true } : found;
+function deadNodeDeviation(node: string, host: CompiledHost, errMsg: string): Deviation {
+  const found = errMsg === '' ? 'Alive false' : `Alive false, ErrMsg ${errMsg}`;
+  const deviation = errorDeviation({ kind: 'dead', node, expected: 'Alive true', found, hint: DIAGNOSE_HINT });
+  if (!host.maintenance) return deviation;
+
+  return { ...withMaintenanceAdvice(host, deviation), severity: 'warning', in_maintenance: true };
 }
 
-function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: ClusterStatusRows): Deviation[] {
+const missingRowDeviation = (node: string, host: CompiledHost, expected: string, advice: Advice): Deviation =>
+  withMaintenanceAdvice(host, errorDeviation({ kind: 'missing', node, expected, found: 'none', ...advice }));
+
+function frontendDeviations(
+  view: ClusterView,
+  host: CompiledHost,
+  fe: FeService,
+  rows: ClusterStatusRows,
+): Deviation[] {
   const node = nodeKey(host.address, fe.name);
   const row = rows.frontends.find(candidate => candidate.host === host.address);
   if (row === undefined) {
-    if (mayHaveUndeclaredRow(v, node)) return [];
+    if (mayHaveUndeclaredRow(view, node)) return [];
+
     const advice = way`${RUN_DEPLOY}: it registers the FE and starts it with the others as helpers.`;
-    return [{ ...finding('missing', node, 'a row in SHOW FRONTENDS', 'none', ''), ...advice }].map(
-      unlessInMaintenance(host),
-    );
+    return [missingRowDeviation(node, host, 'a row in SHOW FRONTENDS', advice)];
   }
-  const found = [
+
+  const deviations = [
     ...wrongRole(node, fe, row),
     ...wrongPorts(node, 'All FEs share their ports, which never change: put the old ones back into cluster.yaml.', [
       ['edit_log_port', fe.ports.edit_log_port, row.edit_log_port],
       ['query_port', fe.ports.query_port, row.query_port],
     ]),
   ];
+
   // The row of a dead FE shows values from before it died, and its ErrMsg explains nothing (seen on a real FE).
-  if (!row.alive) return [...found, dead(node, host, '')];
-  return [...found, ...wrongVersion(v, node, row.version), ...notJoined(node, row)];
+  if (!row.alive) return [...deviations, deadNodeDeviation(node, host, '')];
+  return [...deviations, ...wrongVersion(view, node, row.version), ...notJoined(node, row)];
 }
 
 function wrongRole(node: string, fe: FeService, row: FrontendRow): Deviation[] {
   if (!frontendRoleDiffers({ row, service: fe })) return [];
+
   const hint = 'Deploy: the FE joins again in its new role, one FE at a time.';
-  return [finding('wrong-role', node, fe.role.toUpperCase(), row.role, hint)];
+  return [errorDeviation({ kind: 'wrong-role', node, expected: fe.role.toUpperCase(), found: row.role, hint })];
 }
 
 function notJoined(node: string, row: FrontendRow): Deviation[] {
   if (row.join) return [];
+
   const hint =
     'Check that it has the http_port and edit_log_port of the other FEs, and that the FEs can reach each other.';
-  return [finding('not-joined', node, 'Join true', 'Join false', hint)];
+  return [errorDeviation({ kind: 'not-joined', node, expected: 'Join true', found: 'Join false', hint })];
 }
 
-function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: ClusterStatusRows): Deviation[] {
+function backendDeviations(view: ClusterView, host: CompiledHost, be: BeService, rows: ClusterStatusRows): Deviation[] {
   const node = nodeKey(host.address, be.name);
   const place = { host, service: be };
   const row = rows.backends.find(candidate => isBackendAt(candidate, nodeHostAndPort(place)));
   if (row === undefined) {
-    if (mayHaveUndeclaredRow(v, node)) return [];
+    if (mayHaveUndeclaredRow(view, node)) return [];
+
     const advice = way`${RUN_DEPLOY}: it registers the node, which never registers itself over storage that it already has.`;
     const statement = isComputeService(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
-    return [
-      { ...finding('missing', node, `a row ${declaredEndpoint(place)} in ${statement}`, 'none', ''), ...advice },
-    ].map(unlessInMaintenance(host));
+    return [missingRowDeviation(node, host, `a row ${declaredEndpoint(place)} in ${statement}`, advice)];
   }
-  const found = [
+
+  const deviations = [
     ...decommissioned(node, row),
     ...wrongPorts(node, 'Deploy: the node restarts with the ports of cluster.yaml.', declaredAndReportedPorts(be, row)),
-    ...sqlManagedConfigDeviations(v, node),
+    ...sqlManagedConfigDeviations(view, node),
   ];
-  if (!row.alive) return [...found, dead(node, host, row.err_msg)];
-  return [...found, ...wrongVersion(v, node, row.version)];
+
+  if (!row.alive) return [...deviations, deadNodeDeviation(node, host, row.err_msg)];
+  return [...deviations, ...wrongVersion(view, node, row.version)];
 }
 
-/** Whether an undeclared row may belong to this node. `undeclared` reports that row. */
-const mayHaveUndeclaredRow = (v: ClusterView, key: string): boolean =>
-  undeclaredMembers(v).some(({ candidateNodes }) => candidateNodes.some(node => node.key === key));
+/** Whether an undeclared row may belong to this node. `undeclaredMemberDeviations` reports that row. */
+const mayHaveUndeclaredRow = (view: ClusterView, key: string): boolean =>
+  undeclaredMembers(view).some(({ candidateNodes }) => candidateNodes.some(node => node.key === key));
 
 function decommissioned(node: string, row: BackendRow): Deviation[] {
   if (!row.system_decommissioned && !row.cluster_decommissioned) return [];
+
   const hint =
     'Deploy: that keeps the BE, because cluster.yaml names it. To remove the BE, take it out of cluster.yaml first.';
   const found = `decommissioning, ${row.tablet_num} tablets left`;
-  return [finding('decommissioned', node, 'in service', found, hint)];
+  return [errorDeviation({ kind: 'decommissioned', node, expected: 'in service', found, hint })];
 }
 
 /**
  * Reports nodes that do not answer a direct request. The Alive column cannot show that: it stays true for about 20 s
  * after a node dies (seen on a real FE).
  */
-function silent(host: CompiledHost, after: World): Deviation[] {
+function silentNodeDeviations(host: CompiledHost, after: World): Deviation[] {
   if (host.maintenance) return [];
-  const services = nodeServicesOf(host);
-  return services.flatMap(({ name }) => {
+
+  return nodeServicesOf(host).flatMap(({ name }): Deviation[] => {
     const node = nodeKey(host.address, name);
     const answer = after.node_answers[node];
     if (answer === undefined || (answer.known && answer.value)) return [];
-    const expected = 'an answer from the node itself';
+
+    const silence = errorDeviation({
+      kind: 'silent',
+      node,
+      expected: 'an answer from the node itself',
+      found: 'none',
+      hint: DIAGNOSE_HINT,
+    });
     if (answer.error !== undefined)
-      return [finding('silent', node, 'an answer without an error', `"${answer.error.text}"`, DIAGNOSE_HINT)];
-    if (answer.known) return [finding('silent', node, expected, 'none', DIAGNOSE_HINT)];
+      return [{ ...silence, expected: 'an answer without an error', found: `"${answer.error.text}"` }];
+    if (answer.known) return [silence];
+
     const { reason } = answer;
-    return isTimedOutAnswer(answer)
-      ? [finding('silent', node, expected, reason, DIAGNOSE_HINT)]
-      : [finding('silent', node, expected, reason, 'Fix the connection to the machine.', 'warning')];
+    if (isTimedOutAnswer(answer)) return [{ ...silence, found: reason }];
+    return [{ ...silence, severity: 'warning', found: reason, hint: 'Fix the connection to the machine.' }];
   });
 }
 
-/** Registered nodes that cluster.yaml does not name, or names otherwise. */
-function undeclared(v: ClusterView): Deviation[] {
-  const leaving = [...v.leavingFrontends, ...v.leavingBackends].flatMap(node => {
+/** Reports registered nodes that cluster.yaml does not name, or names otherwise. */
+function undeclaredMemberDeviations(view: ClusterView): Deviation[] {
+  const leaving = [...view.leavingFrontends, ...view.leavingBackends].flatMap(node => {
     const { row, key } = node;
     if (row === null) return [];
-    if (!isFrontend(node) && node.row?.system_decommissioned === true) return [drainDeviation(v, node, node.row)];
+    if (!isFrontend(node) && node.row?.system_decommissioned === true) return [drainDeviation(view, node, node.row)];
+
     const hint = `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`;
     const message = `This ${nodeKindOfMember(row)} is still in the cluster: no deploy has removed it yet.`;
-    return [{ ...extra(row, hint), message }];
+    return [{ ...strangerDeviation(row, hint), message }];
   });
-  const others = didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v);
+
+  const undeclared = didForeignStarRocksAnswer(view) ? [] : undeclaredMembers(view);
   return [
     ...leaving,
-    // `frontend` already reports an FE with other ports.
-    ...others.filter(({ code }) => code !== 'E_FE_PORT_MOVED').map(mismatchedRowDeviation),
+    // `frontendDeviations` already reports an FE with other ports.
+    ...undeclared.filter(({ code }) => code !== 'E_FE_PORT_MOVED').map(mismatchedRowDeviation),
   ];
 }
 
 function mismatchedRowDeviation({ row, candidateNodes, hint }: UndeclaredMember): Deviation {
   const [node] = candidateNodes;
-  if (node === undefined) return extra(row, hint);
+  if (node === undefined) return strangerDeviation(row, hint);
+
+  const endpoint = memberEndpoint(row);
   if (candidateNodes.length > 1)
-    return finding('renamed', memberEndpoint(row), 'the address of its machine', 'a name', hint);
+    return errorDeviation({
+      kind: 'renamed',
+      node: endpoint,
+      expected: 'the address of its machine',
+      found: 'a name',
+      hint,
+    });
+
   const kind = row.host === node.host.address ? 'wrong-ports' : 'renamed';
-  return finding(kind, node.key, `the row ${declaredEndpoint(node)}`, memberEndpoint(row), hint);
+  return errorDeviation({ kind, node: node.key, expected: `the row ${declaredEndpoint(node)}`, found: endpoint, hint });
 }
 
-const extra = (row: FrontendRow | BackendRow, hint: string): Deviation => ({
-  ...finding(
-    'stranger',
-    memberEndpoint(row),
-    'not in cluster.yaml',
-    `a registered ${nodeKindOfMember(row)}, Alive ${row.alive}`,
+const strangerDeviation = (row: FrontendRow | BackendRow, hint: string): Deviation =>
+  errorDeviation({
+    kind: 'stranger',
+    node: memberEndpoint(row),
+    expected: 'not in cluster.yaml',
+    found: `a registered ${nodeKindOfMember(row)}, Alive ${row.alive}`,
     hint,
-  ),
-  message: `This ${nodeKindOfMember(row)} is in the cluster (${row.alive ? 'alive' : 'not alive'}), but not in cluster.yaml.`,
-});
+    message: `This ${nodeKindOfMember(row)} is in the cluster (${row.alive ? 'alive' : 'not alive'}), but not in cluster.yaml.`,
+  });
