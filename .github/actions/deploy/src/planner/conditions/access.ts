@@ -17,15 +17,18 @@ export const NOT_IN_OTHER_CLUSTER: MachineCondition = {
   refusalCode: 'E_OTHER_CLUSTER',
   factCommands: null,
   findFault: ({ host, machine, fleet: { desired } }) => {
-    const other = deployMarkerOfOtherCluster(machine, desired);
-    const of = other && `the cluster ${other.cluster} (${other.repository || 'no repository'})`;
-    return of !== null && `${host.address} belongs to ${of}, not to ${desired.cluster}.`;
+    const marker = deployMarkerOfOtherCluster(machine, desired);
+    if (marker === null) return false;
+
+    const owner = `the cluster ${marker.cluster} (${marker.repository || 'no repository'})`;
+    return `${host.address} belongs to ${owner}, not to ${desired.cluster}.`;
   },
   whyItMatters: 'A deploy touches no machine of another cluster.',
   // The advice never touches the other cluster's containers or data, which may still be in use.
   fix: ({ host, machine, fleet: { desired } }) => {
     if (machine.neighbour_cluster !== undefined)
       return { todo: 'A machine runs one cluster: name another machine in cluster.yaml', command: '' };
+
     const name = deployMarkerOfOtherCluster(machine, desired)?.cluster;
     const otherwise =
       machine.foreign_starrocks.length > 0
@@ -40,11 +43,10 @@ export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Pr
   const machines = reachedMachines(hosts);
   return desired.hosts.flatMap(host => {
     const machine = machines.get(host.address);
-    const found =
-      machine === undefined
-        ? null
-        : evaluateCondition(NOT_IN_OTHER_CLUSTER, { host, machine, fleet: { desired, machines } });
-    return found === null ? [] : blockingConditionProblems(host.address, [found]);
+    if (machine === undefined) return [];
+
+    const result = evaluateCondition(NOT_IN_OTHER_CLUSTER, { host, machine, fleet: { desired, machines } });
+    return result === null ? [] : blockingConditionProblems(host.address, [result]);
   });
 }
 
@@ -101,15 +103,17 @@ export const ACCESS_CONDITIONS: readonly MachineCondition[] = [
  * Returns whether the SSH user lacks the rights of root where a deploy needs them: to use Docker, to write the folders,
  * or to see whose ports are open. Every other problem of that machine may come from this one.
  */
-export const sshUserLacksRoot = (
+export function sshUserLacksRoot(
   host: CompiledHost,
   { is_without_root, docker, disks, listeners }: ObservedMachine,
-): boolean =>
-  is_without_root === true &&
-  !hasNoNodes(host) &&
-  ((!docker.known && docker.cause === 'forbidden') ||
-    disks.some(({ access }) => access === 'forbidden') ||
-    listeners.some(({ owner_process }) => owner_process === '?'));
+): boolean {
+  if (is_without_root !== true || hasNoNodes(host)) return false;
+
+  const cannotUseDocker = !docker.known && docker.cause === 'forbidden';
+  const cannotWriteFolders = disks.some(({ access }) => access === 'forbidden');
+  const cannotSeePortOwners = listeners.some(({ owner_process }) => owner_process === '?');
+  return cannotUseDocker || cannotWriteFolders || cannotSeePortOwners;
+}
 
 export const becomeRootHint = ({ ssh }: CompiledHost): string =>
   `write \`ssh: { user: ${userAsYaml(ssh.user)}, sudo: true }\` into cluster.yaml, or log in as root`;

@@ -24,7 +24,7 @@ function mountUnitsAbove(folder: string): string[] {
     .slice(1)
     .replace(/^\.|[^\w:./]/gu, character => Buffer.from(character).toString('hex').replace(/../g, '\\x$&'));
   const parts = escaped.split('/');
-  return parts.map((_, at) => `${parts.slice(0, at + 1).join('-')}.mount`);
+  return parts.map((_, index) => `${parts.slice(0, index + 1).join('-')}.mount`);
 }
 
 /** The stop unit needs its order only at the shutdown. An ordinary start would wait for each disk that is still missing. */
@@ -64,17 +64,18 @@ TimeoutStopSec=${BE_STOP_SECONDS + FE_STOP_SECONDS}`;
 const textsOf = (host: CompiledHost): string[] => [script.trimEnd(), START_UNIT_TEXT, stopUnitText(host)];
 
 /** Returns the fact `boot_units` of a machine that has the current units. */
-export const currentBootUnitsFact = (host: CompiledHost): string =>
-  `${createHash('sha256')
-    .update(`${textsOf(host).join('\n')}\n`)
-    .digest('hex')} enabled static active`;
+export function currentBootUnitsFact(host: CompiledHost): string {
+  const allTexts = `${textsOf(host).join('\n')}\n`;
+  const digest = createHash('sha256').update(allTexts).digest('hex');
+  return `${digest} enabled static active`;
+}
 
 /** Only version 0.10.0 has enabled the stop unit. */
 const hasFirstUnits = (fact: string): boolean => fact.split(' ')[2] === 'enabled';
 
 const installation = (host: CompiledHost): MachineChange[] => [
   ...textsOf(host).map(
-    (text, at): MachineChange => ({ kind: 'write', path: BOOT_FILES[at] ?? '', lines: text.split('\n') }),
+    (text, index): MachineChange => ({ kind: 'write', path: BOOT_FILES[index] ?? '', lines: text.split('\n') }),
   ),
   runCommandChange('systemctl', 'daemon-reload'),
   // These two also remove the links of version 0.10.0. Neither starts or stops a unit.
@@ -95,21 +96,24 @@ export const NODES_FOLLOW_THE_MACHINE = conditionFromShellProbes({
     if (boot_units === '') return `${host.address} does not run systemd.`;
     if (hasFirstUnits(boot_units))
       return `${host.address} has the systemd units of version 0.10.0, which can delay a boot and keep nodes down after it.`;
-    return (
-      boot_units !== currentBootUnitsFact(host) && `${host.address} lacks the current systemd units for its nodes.`
-    );
+
+    const isCurrent = boot_units === currentBootUnitsFact(host);
+    return !isCurrent && `${host.address} lacks the current systemd units for its nodes.`;
   },
   whyItMatters: 'A shutdown may give the nodes no graceful stop, and they may stay down if a disk mounts late.',
-  fix: ({ host, probeAnswer }) =>
-    probeAnswer?.machineFacts['boot_units'] === ''
-      ? {
-          todo: `Run ${quoteCommand('stop')} for this host before a shutdown, and ${quoteCommand('start')} after the boot`,
-          command: '',
-        }
-      : // The files are too long for a command to paste.
-        {
-          todo: 'Install two systemd units that stop and start the nodes with the machine',
-          command: '',
-          changes: installation(host),
-        },
+  fix: ({ host, probeAnswer }) => {
+    const lacksSystemd = probeAnswer?.machineFacts['boot_units'] === '';
+    if (lacksSystemd)
+      return {
+        todo: `Run ${quoteCommand('stop')} for this host before a shutdown, and ${quoteCommand('start')} after the boot`,
+        command: '',
+      };
+
+    // The files are too long for a command to paste.
+    return {
+      todo: 'Install two systemd units that stop and start the nodes with the machine',
+      command: '',
+      changes: installation(host),
+    };
+  },
 });

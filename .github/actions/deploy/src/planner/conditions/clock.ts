@@ -14,6 +14,12 @@ export const CLOCK_MATCHES_FRONTENDS: MachineCondition = {
   fix: fixOfHealthCheck(WRONG_CLOCK, 'sudo chronyc makestep'),
 };
 
+function timeSyncAdvice(ntpClientState: string | undefined): string {
+  if (ntpClientState === 'on') return 'Let its NTP client reach a time server';
+  if (ntpClientState === 'off') return 'Start its NTP client';
+  return 'Install chrony or another NTP client, and start it';
+}
+
 export const CLOCK_CONDITIONS: readonly MachineCondition[] = [
   conditionFromShellProbes({
     name: 'clock is synchronised',
@@ -21,16 +27,12 @@ export const CLOCK_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'add',
     refusalCode: null,
     factCommands: { clock_synchronised: 'clock_synchronised' },
-    findFault: ({ clock_synchronised: seen }, { host }) =>
-      seen === 'no' && `No NTP client keeps the clock of ${host.address} right.`,
+    findFault: ({ clock_synchronised }, { host }) =>
+      clock_synchronised === 'no' && `No NTP client keeps the clock of ${host.address} right.`,
     whyItMatters: 'FEs refuse each other once their clocks differ by more than 5 s.',
     factCommandsOfFix: { ntp_client: 'ntp_client' },
-    fix: examined => {
-      const todo = { on: 'Let its NTP client reach a time server', off: 'Start its NTP client' };
-      const client = examined.probeAnswer?.machineFacts['ntp_client'] ?? '';
-      const other = 'Install chrony or another NTP client, and start it';
-      return automaticFix(client === 'on' || client === 'off' ? todo[client] : other, enableTimeSync(examined));
-    },
+    fix: examined =>
+      automaticFix(timeSyncAdvice(examined.probeAnswer?.machineFacts['ntp_client']), enableTimeSync(examined)),
   }),
   CLOCK_MATCHES_FRONTENDS,
 ];

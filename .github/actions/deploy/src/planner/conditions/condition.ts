@@ -85,17 +85,17 @@ export const conditionFromShellProbes = <Fact extends string>(
   ...condition,
   findFault: examined => {
     const facts: Readonly<Partial<Record<string, string>>> = examined.probeAnswer?.machineFacts ?? {};
-    const isKnown = (all: typeof facts): all is Record<Fact, string> =>
-      Object.keys(condition.factCommands).every(name => (all[name] ?? '?') !== '?');
-    return isKnown(facts) ? condition.findFault(facts, examined) : null;
+    const hasAllFacts = (answers: typeof facts): answers is Record<Fact, string> =>
+      Object.keys(condition.factCommands).every(name => (answers[name] ?? '?') !== '?');
+    return hasAllFacts(facts) ? condition.findFault(facts, examined) : null;
   },
 });
 
 /** Returns a check of a numeric fact. Its result is unknown if the fact is no whole number. */
 export const numericProbeCheck =
-  <Fact extends string>(fact: Fact, wrong: (value: number, examined: MachineCheckInput) => string | false) =>
+  <Fact extends string>(fact: Fact, findFault: (value: number, examined: MachineCheckInput) => string | false) =>
   (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput): string | false | null =>
-    /^\d+$/.test(facts[fact]) ? wrong(Number(facts[fact]), examined) : null;
+    /^\d+$/.test(facts[fact]) ? findFault(Number(facts[fact]), examined) : null;
 
 export const taskNeedsCondition = (task: DeployTaskOnMachine, { checkedBefore }: MachineCondition): boolean =>
   checkedBefore !== null && TASKS.indexOf(checkedBefore) <= TASKS.indexOf(task);
@@ -116,30 +116,39 @@ export interface ConditionResult extends ConditionFix {
 export const fixForCondition = ({ fix }: MachineCondition, examined: MachineCheckInput): ConditionFix =>
   typeof fix === 'function' ? fix(examined) : fix;
 
+function appliesToHost({ appliesTo }: MachineCondition, host: CompiledHost): boolean {
+  switch (appliesTo) {
+    case 'all':
+      return true;
+    case 'nodes':
+      return !hasNoNodes(host);
+    case 'fe':
+      return host.fe !== null;
+    case 'be':
+      return host.be.length > 0;
+    case 'named':
+      return isHostNameRatherThanIp(host.address);
+  }
+}
+
 /** Returns null if the condition does not matter on this machine. */
 export function evaluateCondition(condition: MachineCondition, examined: MachineCheckInput): ConditionResult | null {
-  const { host } = examined;
-  const { name, appliesTo, whyItMatters } = condition;
-  if (
-    !{
-      all: true,
-      nodes: !hasNoNodes(host),
-      fe: host.fe !== null,
-      be: host.be.length > 0,
-      named: isHostNameRatherThanIp(host.address),
-    }[appliesTo]
-  )
-    return null;
-  const wrong = condition.findFault(examined);
-  if (!wrong) return { name, level: wrong === null ? 'unknown' : 'ok', code: null, says: '', todo: '', command: '' };
+  if (!appliesToHost(condition, examined.host)) return null;
+
+  const { name, whyItMatters } = condition;
+  const fault = condition.findFault(examined);
+  if (!fault) return { name, level: fault === null ? 'unknown' : 'ok', code: null, says: '', todo: '', command: '' };
+
   const code = refusalCodeOf(condition, examined);
   const level = code === null ? 'warn' : 'fail';
-  return { name, level, code, says: `${wrong} ${whyItMatters}`, ...fixForCondition(condition, examined) };
+  return { name, level, code, says: `${fault} ${whyItMatters}`, ...fixForCondition(condition, examined) };
 }
 
 /** Returns a problem for each result that makes a deploy refuse. */
-export const blockingConditionProblems = (host: string, found: readonly ConditionResult[]): Refusal[] =>
-  found.flatMap(one => (one.code === null ? [] : machineProblem(one.code, host, one.says, adviceOfFix(one, one.code))));
+export const blockingConditionProblems = (host: string, results: readonly ConditionResult[]): Refusal[] =>
+  results.flatMap(result =>
+    result.code === null ? [] : machineProblem(result.code, host, result.says, adviceOfFix(result, result.code)),
+  );
 
 const TASKS_BY_CODE: Readonly<Partial<Record<string, ManualTask>>> = {
   E_DISK_FULL: 'free-space',
@@ -196,23 +205,29 @@ export const SYSCTL_FILE = '/etc/sysctl.d/90-starrocks.conf';
 
 /** Returns one command line that makes these changes, all settings of the kernel at once. */
 export function shellCommandOfChanges(changes: readonly MachineChange[]): string {
-  const settings = changes.flatMap(one => (one.kind === 'setting' ? [`${one.name} = ${one.value}`] : []));
-  const written =
-    settings.length === 0 ? [] : [`${added(settings, SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`, ' && '];
-  const others = changes.flatMap(one => {
-    if (one.kind === 'setting') return [];
-    if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];
-    return [shellLine(['sudo', ...one.commandWords]), one.kind === 'try' ? '; ' : ' && '];
-  });
-  return [...written, ...others].slice(0, -1).join('');
+  const settings = changes.flatMap(change => (change.kind === 'setting' ? [`${change.name} = ${change.value}`] : []));
+
+  // Each command is followed by its separator, and the last separator is dropped.
+  const parts: string[] = [];
+  if (settings.length > 0)
+    parts.push(`${appendLinesCommand(settings, SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`, ' && ');
+
+  for (const change of changes) {
+    if (change.kind === 'write') parts.push(writeLinesCommand(change.lines, change.path), ' && ');
+    if (change.kind === 'add') parts.push(appendLinesCommand(change.lines, change.path), ' && ');
+    if (change.kind === 'run') parts.push(shellLine(['sudo', ...change.commandWords]), ' && ');
+    if (change.kind === 'try') parts.push(shellLine(['sudo', ...change.commandWords]), '; ');
+  }
+
+  return parts.slice(0, -1).join('');
 }
 
 /** Each line is a word of its own, because a screen shows a line break inside a word as `\n`. */
-const replaced = (lines: readonly string[], path: string): string =>
+const writeLinesCommand = (lines: readonly string[], path: string): string =>
   `printf '%s\\n' ${lines.map(shellQuote).join(' ')} | sudo tee ${shellLine([path])}`;
 
 /** Returns a command that appends the lines. It writes a line break first, in case the file's last line has none. */
-const added = (lines: readonly string[], path: string): string =>
+const appendLinesCommand = (lines: readonly string[], path: string): string =>
   `printf '%s\\n' ${['', ...lines].map(shellQuote).join(' ')} | sudo tee -a ${shellLine([path])}`;
 
 export const formatFixAdvice = ({ todo, command }: ConditionFix): string =>

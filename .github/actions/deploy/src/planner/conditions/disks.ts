@@ -55,6 +55,7 @@ export function describeSmallDisk(
 ): string | false | null {
   const disks = examined.machine.disks.filter(({ path }) => folders.includes(path));
   if (disks.length === 0) return folders.length > 0 && null;
+
   const full = disks.find(disk => disk.free_bytes < floor && !isCache(examined, disk));
   return full !== undefined && describeFreeSpace(examined.host, full);
 }
@@ -62,25 +63,26 @@ export function describeSmallDisk(
 /** Pairs each examined folder with its word in the output of `stat_of`. */
 const wordsByFolder = (host: CompiledHost, printed: string): (readonly [path: string, word: string])[] => {
   const words = printed.split(' ');
-  return examinedFoldersOf(host).map((path, at) => [path, words[at] ?? '']);
+  return examinedFoldersOf(host).map((path, index) => [path, words[index] ?? '']);
 };
 
 /** Some file systems have no fixed number of inodes, and report 0 free ones. */
 const folderWithFewInodes = (host: CompiledHost, printed: string) =>
   wordsByFolder(host, printed).find(([, free]) => Number(free) > 0 && Number(free) < MIN_FREE_INODES);
 
+/** Leaves out the folders inside another listed one. */
+export const outermostFolders = (paths: readonly string[]): string[] =>
+  paths.filter(path => !paths.some(parent => path.startsWith(`${parent}/`)));
+
 /** @param printed the mode of SELinux, then the label of each folder */
-const unlabelledFolders = (host: CompiledHost, printed: string): string[] =>
-  wordsByFolder(host, printed.replace(/^\S* ?/, ''))
-    .flatMap(([path, label]) => (label.includes(':container_file_t') ? [] : path))
-    .filter((path, _, all) => !all.some(parent => path.startsWith(`${parent}/`)));
+function unlabelledFolders(host: CompiledHost, printed: string): string[] {
+  const labels = wordsByFolder(host, printed.replace(/^\S* ?/, ''));
+  return outermostFolders(labels.flatMap(([path, label]) => (label.includes(':container_file_t') ? [] : path)));
+}
 
 /** Lists the folders that a deploy cannot write, without those below another listed one. */
 const unwritableFolders = ({ machine: { disks } }: MachineCheckInput, access: Disk['access']): string =>
-  disks
-    .flatMap(disk => (disk.access === access ? [disk.path] : []))
-    .filter((path, _, all) => !all.some(parent => path.startsWith(`${parent}/`)))
-    .join(', ');
+  outermostFolders(disks.flatMap(disk => (disk.access === access ? [disk.path] : []))).join(', ');
 
 /** Returns a shell expression that gives the mount point of the file system with this folder. */
 const mountOf = (folder: string): string => `"$(df -P ${shellQuote(folder)} | awk 'NR == 2 { print $6 }')"`;
@@ -103,6 +105,7 @@ export const META_DISK_HAS_SPACE: MachineCondition = {
   findFault: ({ host: { address, fe }, machine }) => {
     const disks = fe === null ? undefined : dataDisksOf({ service: fe, machine, container: null });
     if (disks?.known !== true || disks.value.length === 0) return null;
+
     const trouble = META_DISK.judge?.({ ...unreadNodeFacts(address), disks });
     return trouble?.level === 'fail' && trouble.message;
   },
@@ -123,9 +126,8 @@ export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
   findFault: examined => {
     const { host, machine } = examined;
     const mounted = foldersOf(host, 'storage').filter(path => !machine.unmounted_folders?.includes(path));
-    return mounted.length === 0 && (machine.unmounted_folders ?? []).length > 0
-      ? null
-      : describeSmallDisk(examined, mounted, MIN_STORAGE_FREE_BYTES);
+    const areAllUnmounted = mounted.length === 0 && (machine.unmounted_folders ?? []).length > 0;
+    return areAllUnmounted ? null : describeSmallDisk(examined, mounted, MIN_STORAGE_FREE_BYTES);
   },
   whyItMatters: 'A BE with a full disk loads no more data.',
   fix: {
@@ -135,7 +137,7 @@ export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
 };
 
 /** Returns the disk with the most free space, except the root disk, and its free bytes. */
-const largest = (printed: string): readonly [mount: string, free: number] =>
+const largestOtherDisk = (printed: string): readonly [mount: string, free: number] =>
   [...parseDataDisks(printed)].filter(([mount]) => mount !== '/').toSorted(([, a], [, b]) => b - a)[0] ?? ['/', 0];
 
 /**
@@ -145,20 +147,22 @@ function hadData({ host, machine }: MachineCheckInput, path: string): boolean {
   return nodeServicesOf(host).some(service => {
     const { name, folders } = service;
     if (pendingDataMoves(service, machine).some(({ newFolder }) => newFolder === path)) return false;
+
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];
-    if (data === undefined || data.joined_cluster_id === null || folders.every(folder => folder.host !== path))
-      return false;
-    return data.storage === 'empty' || data.lost_folders?.some(one => one.path === path) === true;
+    const isOwnFolder = folders.some(folder => folder.host === path);
+    if (data === undefined || data.joined_cluster_id === null || !isOwnFolder) return false;
+
+    return data.storage === 'empty' || data.lost_folders?.some(folder => folder.path === path) === true;
   });
 }
 
-const unmounted = (examined: MachineCheckInput, isMeant: (path: string) => boolean): string | false => {
+const findUnmountedFolders = (examined: MachineCheckInput, isMeant: (path: string) => boolean): string | false => {
   const { host, machine } = examined;
   const folders = (machine.unmounted_folders ?? []).filter(path => isMeant(path) && !hadData(examined, path));
   return folders.length > 0 && describeUnmountedFolders(host.address, folders);
 };
 
-const MOUNT = {
+const MOUNT_ADVICE = {
   whyItMatters: 'Everything would go to the root disk, and be hidden as soon as that disk is mounted.',
   fix: { todo: 'Mount it, or correct /etc/fstab', command: 'sudo mount -a' },
 };
@@ -187,8 +191,8 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'change',
     refusalCode: 'E_NOT_MOUNTED',
     factCommands: null,
-    findFault: examined => unmounted(examined, path => path === examined.host.deploy_dir),
-    ...MOUNT,
+    findFault: examined => findUnmountedFolders(examined, path => path === examined.host.deploy_dir),
+    ...MOUNT_ADVICE,
   },
   {
     name: 'disks for data are mounted',
@@ -196,8 +200,8 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'start',
     refusalCode: 'E_NOT_MOUNTED',
     factCommands: null,
-    findFault: examined => unmounted(examined, path => !path.startsWith(examined.host.deploy_dir)),
-    ...MOUNT,
+    findFault: examined => findUnmountedFolders(examined, path => !path.startsWith(examined.host.deploy_dir)),
+    ...MOUNT_ADVICE,
   },
   {
     name: 'deploy_dir can be written',
@@ -241,13 +245,16 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: null,
     findFault: ({ host, machine }) => {
-      const data = [...foldersOf(host, 'meta'), ...foldersOf(host, 'storage')];
       // The checks above report the disks of data, with higher limits.
-      const ofData = machine.disks.flatMap(({ path, mount_point }) => (data.includes(path) ? (mount_point ?? []) : []));
-      const others = machine.disks.filter(
-        ({ path, mount_point = '' }) => !data.includes(path) && !ofData.includes(mount_point),
+      const dataFolders = [...foldersOf(host, 'meta'), ...foldersOf(host, 'storage')];
+      const dataMounts = machine.disks.flatMap(({ path, mount_point }) =>
+        dataFolders.includes(path) ? (mount_point ?? []) : [],
       );
-      const full = others.find(({ free_bytes, total_bytes }) => total_bytes > 0 && free_bytes < MIN_FREE_BYTES);
+      const otherDisks = machine.disks.filter(
+        ({ path, mount_point = '' }) => !dataFolders.includes(path) && !dataMounts.includes(mount_point),
+      );
+
+      const full = otherDisks.find(({ free_bytes, total_bytes }) => total_bytes > 0 && free_bytes < MIN_FREE_BYTES);
       return full !== undefined && describeFreeSpace(host, full);
     },
     whyItMatters: 'On a full disk, logs end and queries that spill fail.',
@@ -260,13 +267,16 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: { data_disks: LIST_DISKS_COMMAND },
     findFault: ({ data_disks }, { host, machine }) => {
-      const own = machine.disks.find(
+      const rootDisk = machine.disks.find(
         ({ path, mount_point }) => mount_point === '/' && foldersOf(host, 'storage').includes(path),
       );
-      const [mount, free] = largest(data_disks);
-      if (own === undefined || host.root_disk === true || free < Math.max(2 * own.free_bytes, MIN_STORAGE_FREE_BYTES))
-        return false;
-      return `Data on ${host.address} goes to the root disk, with ${formatGigabytes(own.free_bytes)} free, and ${mount} has ${formatGigabytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
+      if (rootDisk === undefined || host.root_disk === true) return false;
+
+      const [mount, free] = largestOtherDisk(data_disks);
+      const isMuchLarger = free >= Math.max(2 * rootDisk.free_bytes, MIN_STORAGE_FREE_BYTES);
+      if (!isMuchLarger) return false;
+
+      return `Data on ${host.address} goes to the root disk, with ${formatGigabytes(rootDisk.free_bytes)} free, and ${mount} has ${formatGigabytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
     },
     whyItMatters: 'A full root disk stops the whole machine.',
     fix: {
@@ -282,8 +292,11 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     factCommands: { inodes_free: 'stat_of -fc %d "$deploy_dir" $node_folders' },
     findFault: ({ inodes_free: printed }, { host }) => {
       if (!/^\d+( \d+)*$/.test(printed)) return null;
-      const low = folderWithFewInodes(host, printed);
-      return low !== undefined && `The file system of ${low[0]} on ${host.address} has room for ${low[1]} more files.`;
+
+      const [folder, freeInodes] = folderWithFewInodes(host, printed) ?? [];
+      return (
+        folder !== undefined && `The file system of ${folder} on ${host.address} has room for ${freeInodes} more files.`
+      );
     },
     whyItMatters: 'A BE keeps each tablet in many files.',
     fix: ({ host, probeAnswer }) => {
@@ -303,10 +316,13 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
       return folders !== '' && `${folders} on ${examined.host.address} is on a file system that is mounted read-only.`;
     },
     whyItMatters: 'Linux does that after disk errors.',
-    fix: ({ host, machine }) => ({
-      todo: 'See `dmesg` there for disk errors, and mount it read-write',
-      command: `sudo mount -o remount,rw ${mountOf(machine.disks.find(({ access }) => access === 'read-only')?.path ?? host.deploy_dir)}`,
-    }),
+    fix: ({ host, machine }) => {
+      const folder = machine.disks.find(({ access }) => access === 'read-only')?.path ?? host.deploy_dir;
+      return {
+        todo: 'See `dmesg` there for disk errors, and mount it read-write',
+        command: `sudo mount -o remount,rw ${mountOf(folder)}`,
+      };
+    },
   },
   conditionFromShellProbes({
     name: 'file system',
@@ -315,8 +331,9 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: { file_system: 'stat_of -fc %T "$deploy_dir" $node_folders' },
     findFault: ({ file_system: printed }, { host }) => {
-      const other = wordsByFolder(host, printed).find(([, type]) => !/^(ext2\/ext3|ext4|xfs|)$/.test(type));
-      return other !== undefined && `${other[0]} on ${host.address} is on ${other[1]}.`;
+      const isTested = (type: string): boolean => /^(ext2\/ext3|ext4|xfs|)$/.test(type);
+      const [folder, fileSystem] = wordsByFolder(host, printed).find(([, type]) => !isTested(type)) ?? [];
+      return folder !== undefined && `${folder} on ${host.address} is on ${fileSystem}.`;
     },
     whyItMatters: 'StarRocks is tested on ext4 and xfs.',
     fix: { todo: 'Put the data on ext4 or xfs', command: 'lsblk -f' },

@@ -24,11 +24,16 @@ import {
   startDocker,
 } from './packages.ts';
 
-const where = (changes: readonly MachineChange[]): string => (changes.length === 0 ? `: ${DOCKER_INSTALL_URL}` : '');
+/** Points to Docker's instructions if there is no command to offer. */
+const linkUnlessAutomatic = (changes: readonly MachineChange[]): string =>
+  changes.length === 0 ? `: ${DOCKER_INSTALL_URL}` : '';
 
 function updateCompose(examined: MachineCheckInput): ConditionFix {
   const changes = installCompose(examined);
-  return automaticFix(`Install the Compose plugin (v2) from where Docker Engine came${where(changes)}`, changes);
+  return automaticFix(
+    `Install the Compose plugin (v2) from where Docker Engine came${linkUnlessAutomatic(changes)}`,
+    changes,
+  );
 }
 
 function repairDocker(examined: MachineCheckInput): ConditionFix {
@@ -36,15 +41,22 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
   if (docker.known) return updateCompose(examined);
   if (docker.fix !== undefined) return { todo: docker.fix.replace(/\.$/, ''), command: '' };
   if (docker.cause === 'no-compose') return updateCompose(examined);
-  // Installing Docker would replace podman's `docker` command, and podman may run other containers.
-  const isFree = docker.cause === 'not-installed';
-  if (!isFree && docker.cause !== 'podman')
-    return automaticFix(`Start Docker, also at each boot${modulesAdvice(examined)}`, startDocker(examined));
-  const { sourcePhrase, changes } = isFree ? installDocker(examined) : { sourcePhrase: '', changes: [] };
-  const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${sourcePhrase}${where(changes)}`;
-  const todo = `Install Docker Engine and the Compose plugin (v2)${how}${changes.length === 0 ? '' : modulesAdvice(examined)}`;
+  if (docker.cause === 'not-installed') return installDockerFix(examined);
 
-  const writesSettings = changes.length > 0 && examined.probeAnswer?.machineFacts['docker_conf'] === 'none';
+  // Installing Docker would replace podman's `docker` command, and podman may run other containers.
+  if (docker.cause === 'podman') return { todo: `${INSTALL_DOCKER}: ${DOCKER_INSTALL_URL}`, command: '' };
+
+  return automaticFix(`Start Docker, also at each boot${modulesAdvice(examined)}`, startDocker(examined));
+}
+
+const INSTALL_DOCKER = 'Install Docker Engine and the Compose plugin (v2)';
+
+function installDockerFix(examined: MachineCheckInput): ConditionFix {
+  const { sourcePhrase, changes } = installDocker(examined);
+  if (changes.length === 0) return { todo: `${INSTALL_DOCKER}${manualDockerAdvice(examined)}`, command: '' };
+
+  const todo = `${INSTALL_DOCKER}${sourcePhrase}${modulesAdvice(examined)}`;
+  const writesSettings = examined.probeAnswer?.machineFacts['docker_conf'] === 'none';
   return writesSettings
     ? { ...automaticFix(todo, [...LIVE_RESTORE, ...changes]), alsoDoes: SWITCH_ON_LIVE_RESTORE }
     : automaticFix(todo, changes);
@@ -78,7 +90,7 @@ export const DOCKER_WORKS: MachineCondition = {
 const CAP_SYS_RESOURCE = 24n;
 
 /** Open files that the compiled containers of a machine ask for: `ulimits.nofile` of cluster.yaml. */
-const wantedFiles = ({ files }: MachineCheckInput): number =>
+const requestedOpenFiles = ({ files }: MachineCheckInput): number =>
   Number(/^NOFILE=(\d+)$/m.exec(files?.get('.env')?.toString() ?? '')?.[1] ?? 655_350);
 
 export const DOCKER_ALLOWS_ULIMITS = conditionFromShellProbes({
@@ -90,12 +102,13 @@ export const DOCKER_ALLOWS_ULIMITS = conditionFromShellProbes({
     docker_nofile: `awk '/^Max open files/ { print $5 }' "/proc/$(pid_of dockerd)/limits" 2>/dev/null`,
     docker_caps: `sed -n 's/^CapEff:[[:space:]]*//p' "/proc/$(pid_of dockerd)/status" 2>/dev/null`,
   },
-  findFault: ({ docker_nofile: given, docker_caps: capabilities }, examined) => {
-    if (!/^\d+ [0-9a-f]+$/.test(`${given} ${capabilities}`)) return null;
-    const raises = ((BigInt(`0x${capabilities}`) >> CAP_SYS_RESOURCE) & 1n) === 1n;
-    const wanted = wantedFiles(examined);
-    const seen = `Docker on ${examined.host.address} may give ${given} open files, but containers ask for ${wanted}.`;
-    return !raises && Number(given) < wanted && seen;
+  findFault: ({ docker_nofile: limit, docker_caps: capabilities }, examined) => {
+    if (!/^\d+ [0-9a-f]+$/.test(`${limit} ${capabilities}`)) return null;
+
+    const mayRaiseLimit = ((BigInt(`0x${capabilities}`) >> CAP_SYS_RESOURCE) & 1n) === 1n;
+    const requested = requestedOpenFiles(examined);
+    const fault = `Docker on ${examined.host.address} may give ${limit} open files, but containers ask for ${requested}.`;
+    return !mayRaiseLimit && Number(limit) < requested && fault;
   },
   whyItMatters: 'Docker does not start a container that asks for more open files than Docker may give.',
   fix: {
@@ -132,14 +145,14 @@ export const DOCKER_HAS_SPACE = conditionFromShellProbes({
   checkedBefore: 'pull',
   refusalCode: examined => {
     const space = parseDockerSpace(examined.probeAnswer?.machineFacts['docker_space']);
-    return space !== null && space.freeBytes < LEAST_BYTES_FOR_A_PULL && lacksNodeImage(examined)
-      ? 'E_DISK_FULL'
-      : null;
+    const isTooFullForPull = space !== null && space.freeBytes < LEAST_BYTES_FOR_A_PULL;
+    return isTooFullForPull && lacksNodeImage(examined) ? 'E_DISK_FULL' : null;
   },
   factCommands: { docker_space: 'docker_space' },
   findFault: ({ docker_space }, { host }) => {
     const space = parseDockerSpace(docker_space);
     if (space === null) return null;
+
     const free = formatGigabytes(space.freeBytes);
     return space.freeBytes < COMFORTABLE_BYTES && `The disk of ${space.folder} on ${host.address} has ${free} free.`;
   },
@@ -179,11 +192,12 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'anything',
     refusalCode: 'E_DOCKER',
     factCommands: null,
-    findFault: ({ host, machine: { docker } }) =>
-      docker.known
-        ? /^v?[01]\./.test(docker.value.compose_version) &&
-          `Compose on ${host.address} is ${docker.value.compose_version}.`
-        : null,
+    findFault: ({ host, machine: { docker } }) => {
+      if (!docker.known) return null;
+
+      const version = docker.value.compose_version;
+      return /^v?[01]\./.test(version) && `Compose on ${host.address} is ${version}.`;
+    },
     whyItMatters: 'A deploy starts containers with Compose v2.',
     fix: updateCompose,
   },
@@ -193,8 +207,8 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'reboot',
     refusalCode: null,
     factCommands: { docker_restarts_at_boot: 'timeout 3 systemctl is-enabled docker 2>/dev/null' },
-    findFault: ({ docker_restarts_at_boot: seen }, { host }) =>
-      seen === '' ? null : seen !== 'enabled' && `Docker on ${host.address} does not start at boot (${seen}).`,
+    findFault: ({ docker_restarts_at_boot: state }, { host }) =>
+      state === '' ? null : state !== 'enabled' && `Docker on ${host.address} does not start at boot (${state}).`,
     whyItMatters: 'After a reboot, all nodes there stay down until somebody starts it.',
     fix: automaticFix('Let Docker start at boot', [runCommandChange('systemctl', 'enable', 'docker')]),
   }),
@@ -204,8 +218,8 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: null,
     refusalCode: null,
     factCommands: { live_restore: `ask_docker info --format '{{.LiveRestoreEnabled}}'` },
-    findFault: ({ live_restore: seen }, { host }) =>
-      seen === '' ? null : seen !== 'true' && `Containers on ${host.address} stop with Docker.`,
+    findFault: ({ live_restore }, { host }) =>
+      live_restore === '' ? null : live_restore !== 'true' && `Containers on ${host.address} stop with Docker.`,
     whyItMatters: 'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
     factCommandsOfFix: {
       docker_conf: `if [ -e /etc/docker/daemon.json ]; then echo own; else echo none; fi`,
@@ -214,9 +228,11 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     fix: ({ probeAnswer }) => {
       const { docker_conf: conf, docker_swarm: swarm } = probeAnswer?.machineFacts ?? {};
       const reload = runCommandChange('systemctl', 'reload', 'docker');
+
       // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
         return automaticFix(SWITCH_ON_LIVE_RESTORE, [...LIVE_RESTORE, reload]);
+
       return {
         todo: 'Write `"live-restore": true` into /etc/docker/daemon.json',
         command: shellCommandOfChanges([reload]),
@@ -235,15 +251,13 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
       return absent.length > 0 && `Images are missing on ${host.address}: ${absent.join(', ')}.`;
     },
     whyItMatters: 'A deploy must fetch them first, which takes a few minutes.',
-    fix: ({ host, fleet }) =>
-      fleet.desired.images_over_ssh
-        ? { todo: 'Let the deploy send them over SSH, from the Docker of the computer that runs it', command: '' }
-        : {
-            todo: 'Pull them in advance, to save that time',
-            command: [...new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`))].join(
-              ' && ',
-            ),
-          },
+    fix: ({ host, fleet }) => {
+      if (fleet.desired.images_over_ssh)
+        return { todo: 'Let the deploy send them over SSH, from the Docker of the computer that runs it', command: '' };
+
+      const pulls = new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`));
+      return { todo: 'Pull them in advance, to save that time', command: [...pulls].join(' && ') };
+    },
   },
   DOCKER_HAS_SPACE,
   conditionFromShellProbes({

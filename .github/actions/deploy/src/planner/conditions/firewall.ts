@@ -21,9 +21,10 @@ const PORTS_PER_UFW_RULE = 15;
 
 function ufwRules(source: string, ports: readonly number[]): MachineChange[] {
   if (ports.length === 0) return [];
-  const first = ports.slice(0, PORTS_PER_UFW_RULE).join(',');
+
+  const portList = ports.slice(0, PORTS_PER_UFW_RULE).join(',');
   return [
-    runCommandChange('ufw', 'allow', 'proto', 'tcp', 'from', source, 'to', 'any', 'port', first),
+    runCommandChange('ufw', 'allow', 'proto', 'tcp', 'from', source, 'to', 'any', 'port', portList),
     ...ufwRules(source, ports.slice(PORTS_PER_UFW_RULE)),
   ];
 }
@@ -40,15 +41,16 @@ function firewalldRules(source: string, ports: readonly number[]): MachineChange
 /** Opens to each other machine of the cluster the ports that it needs of this one, and nothing to anybody else. */
 function openPorts(examined: MachineCheckInput): MachineChange[] {
   const { host, fleet, probeAnswer } = examined;
-  const others = fleet.desired.hosts.filter(({ address }) => address !== host.address);
-  const names = others.map(({ address }) => address);
+  const peers = fleet.desired.hosts.filter(({ address }) => address !== host.address);
+  const names = peers.map(({ address }) => address);
   const sources = resolvedPeerIps(names, examined) ?? [];
-  const rules = probeAnswer?.machineFacts['firewall']?.includes('ufw') ? ufwRules : firewalldRules;
-  return others.flatMap((from, at) => {
+  const rulesFor = probeAnswer?.machineFacts['firewall']?.includes('ufw') ? ufwRules : firewalldRules;
+
+  return peers.flatMap((from, index) => {
     const routes = routesTo(fleet.desired, { from, source: 'all' }, [host]).flat();
     const ports = routes.map(({ port }) => port).sort((a, b) => a - b);
-    const source = sources[at];
-    return source === undefined || ports.length === 0 ? [] : rules(source, ports);
+    const source = sources[index];
+    return source === undefined || ports.length === 0 ? [] : rulesFor(source, ports);
   });
 }
 
@@ -62,11 +64,11 @@ export const FIREWALL_LETS_MACHINES_IN = conditionFromShellProbes({
     firewall:
       'for one in firewalld $(grep -qs ^ENABLED=no "$machine_root/etc/ufw/ufw.conf" || echo ufw); do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',
   },
-  findFault: ({ firewall: seen }, { host, fleet, probeAnswer }) =>
-    seen !== '' &&
-    fleet.desired.hosts.length > 1 &&
-    probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] !== 'no' &&
-    `${seen.trim()} runs on ${host.address}.`,
+  findFault: ({ firewall }, { host, fleet, probeAnswer }) => {
+    const hasPeers = fleet.desired.hosts.length > 1;
+    const isReachedByPeers = probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] === 'no';
+    return firewall !== '' && hasPeers && !isReachedByPeers && `${firewall.trim()} runs on ${host.address}.`;
+  },
   whyItMatters: 'It may block connections that nodes need.',
   fix: examined => {
     const fix = automaticFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));

@@ -14,13 +14,16 @@ import {
 const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
 /** Bytes of `80%` or `50G` on a machine with that much memory. */
-function memLimit(limit: string, machine: number): number {
+function memLimitBytes(limit: string, machineBytes: number): number {
   const [, amount = '0', unit = ''] = /^(\d+)([%KMGT]?)$/.exec(limit) ?? [];
-  return unit === '%' ? (Number(amount) / 100) * machine : Number(amount) * 1024 ** ['', ...'KMGT'].indexOf(unit);
+  if (unit === '%') return (Number(amount) / 100) * machineBytes;
+  return Number(amount) * 1024 ** ['', ...'KMGT'].indexOf(unit);
 }
 
-const neededMemory = ({ fe, be }: CompiledHost, machine: number): number =>
-  be.reduce((sum, { mem_limit }) => sum + memLimit(mem_limit, machine), (fe?.heap_mib ?? 0) * 2 ** 20);
+function neededMemory({ fe, be }: CompiledHost, machineBytes: number): number {
+  const heapBytes = (fe?.heap_mib ?? 0) * 2 ** 20;
+  return be.reduce((sum, { mem_limit }) => sum + memLimitBytes(mem_limit, machineBytes), heapBytes);
+}
 
 const LOWER_MEMORY_HINT =
   'Set `resources: { memory: … }` for this host to what the machine has, or lower `fe_heap` and `mem_limit`';
@@ -33,8 +36,8 @@ export const HAS_ENOUGH_MEMORY: MachineCondition = {
   factCommands: null,
   findFault: ({ host, machine: { memory_bytes } }) => {
     const needed = neededMemory(host, memory_bytes);
-    const seen = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory_bytes)}.`;
-    return needed > memory_bytes && seen;
+    const fault = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory_bytes)}.`;
+    return needed > memory_bytes && fault;
   },
   whyItMatters: 'Linux kills FEs and BEs that need more memory than there is.',
   fix: { todo: LOWER_MEMORY_HINT, command: 'free -h' },
@@ -51,6 +54,7 @@ export const HAS_AVX2 = conditionFromShellProbes({
   },
   findFault: ({ avx2 }, { host }) => {
     if (avx2 !== 'no') return false;
+
     // Nobody knows what an own build needs. The deploy runs it once before any node stops, to ask for its release.
     const hasOfficialImage = host.be.some(({ image }) => isNamedLikeOfficialImage(image));
     return hasOfficialImage ? `The processor of ${host.address} has no AVX2.` : null;
@@ -73,23 +77,29 @@ const numbersIn = (list: string): number[] =>
  * Reports a service that its NUMA nodes cannot supply with memory; false if there is none.
  * @param sizes of the machine's NUMA nodes, `0 KIB 1 KIB …`
  */
-function outsideNodes(host: CompiledHost, sizes: string): string | false {
+function findNumaFault(host: CompiledHost, sizes: string): string | false {
   const { address } = host;
-  const bytes = new Map([...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [Number(node), Number(kib) * 1024]));
+  const bytesByNode = new Map(
+    [...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [Number(node), Number(kib) * 1024]),
+  );
+
   for (const { name, memory_nodes, ...service } of nodeServicesOf(host)) {
     if (memory_nodes === undefined) continue;
-    const missing = numbersIn(memory_nodes).filter(node => !bytes.has(node));
+
+    const missing = numbersIn(memory_nodes).filter(node => !bytesByNode.has(node));
     if (missing.length > 0)
       return `${address} has no memory on NUMA node ${missing.join(', ')}, which ${name} is to use.`;
-    const there = numbersIn(memory_nodes).reduce((sum, node) => sum + (bytes.get(node) ?? 0), 0);
-    const needed = service.kind === 'fe' ? service.heap_mib * 2 ** 20 : memLimit(service.mem_limit, there);
-    if (needed > there)
-      return `${name} of ${address} may use ${gib(needed)}, and NUMA node ${memory_nodes} has ${gib(there)}.`;
+
+    const available = numbersIn(memory_nodes).reduce((sum, node) => sum + (bytesByNode.get(node) ?? 0), 0);
+    const needed = service.kind === 'fe' ? service.heap_mib * 2 ** 20 : memLimitBytes(service.mem_limit, available);
+    if (needed > available)
+      return `${name} of ${address} may use ${gib(needed)}, and NUMA node ${memory_nodes} has ${gib(available)}.`;
   }
+
   return false;
 }
 
-const NUMA = conditionFromShellProbes({
+const NUMA_NODES_HAVE_MEMORY = conditionFromShellProbes({
   name: 'memory of NUMA nodes',
   appliesTo: 'nodes',
   checkedBefore: 'start',
@@ -97,13 +107,13 @@ const NUMA = conditionFromShellProbes({
   factCommands: {
     numa_kib: `cat /sys/devices/system/node/node*/meminfo 2>/dev/null | awk '$3 == "MemTotal:" { printf "%s %s ", $2, $4 }'`,
   },
-  findFault: ({ numa_kib }, { host }) => outsideNodes(host, numa_kib),
+  findFault: ({ numa_kib }, { host }) => findNumaFault(host, numa_kib),
   whyItMatters: 'A container bound to NUMA nodes gets no memory elsewhere, and Linux kills it when that is full.',
   fix: { todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`', command: 'numactl --hardware' },
 });
 
 export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
-  NUMA,
+  NUMA_NODES_HAVE_MEMORY,
   HAS_AVX2,
   conditionFromShellProbes({
     name: 'processors',
@@ -148,7 +158,7 @@ export const readSysctlCommand = (name: string): string => `first_line_of /proc/
 
 export const HUGE_PAGES_FILE = '/sys/kernel/mm/transparent_hugepage/enabled';
 /** The tmpfiles.d file from which systemd sets transparent huge pages at each boot. */
-const AT_BOOT = '/etc/tmpfiles.d/starrocks.conf';
+const TMPFILES_CONF = '/etc/tmpfiles.d/starrocks.conf';
 
 type Range = readonly [least: number, most: number];
 
@@ -175,7 +185,7 @@ function sysctlCondition(
   });
 }
 
-const { POSITIVE_INFINITY: ANY } = Number;
+const NO_LIMIT = Number.POSITIVE_INFINITY;
 
 /** The conditions on kernel settings. The recommended values come from StarRocks' environment_configurations.md. */
 export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
@@ -198,6 +208,7 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
         // systemd also finds swap by itself: zram, and partitions of that type once /etc/fstab names none.
         { kind: 'try', commandWords: ['systemctl', 'mask', 'swap.target'] },
       ]);
+
       // Switching swap off moves its pages into memory, which may be too small for them.
       return probeAnswer?.machineFacts['swap_used_kib'] === '0' ? fix : manualFix(fix);
     },
@@ -208,7 +219,7 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
     ...sysctlCondition(
       'vm.max_map_count',
       'be',
-      [262_144, ANY],
+      [262_144, NO_LIMIT],
       'A BE under load crashes if it cannot map more memory.',
     ),
     checkedBefore: 'add',
@@ -219,25 +230,25 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'add',
     refusalCode: null,
     factCommands: { huge_pages: `first_line_of ${HUGE_PAGES_FILE}` },
-    findFault: ({ huge_pages: seen }, { host }) =>
-      seen.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
+    findFault: ({ huge_pages }, { host }) =>
+      huge_pages.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
     whyItMatters: 'They slow down how nodes get and free memory.',
     fix: automaticFix('Set transparent huge pages to madvise', [
-      { kind: 'write', path: AT_BOOT, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
-      runCommandChange('systemd-tmpfiles', '--create', AT_BOOT),
+      { kind: 'write', path: TMPFILES_CONF, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
+      runCommandChange('systemd-tmpfiles', '--create', TMPFILES_CONF),
     ]),
   }),
-  sysctlCondition('net.core.somaxconn', 'nodes', [1024, ANY], 'A busy node then loses new connections.'),
+  sysctlCondition('net.core.somaxconn', 'nodes', [1024, NO_LIMIT], 'A busy node then loses new connections.'),
   sysctlCondition(
     'net.ipv4.tcp_abort_on_overflow',
     'nodes',
     [1, 1],
     'Clients of a busy node then wait and do not try again.',
   ),
-  sysctlCondition('kernel.threads-max', 'nodes', [120_000, ANY], 'A busy node may then get no new thread.'),
-  sysctlCondition('kernel.pid_max', 'nodes', [200_000, ANY], 'A busy node may then get no new thread.'),
+  sysctlCondition('kernel.threads-max', 'nodes', [120_000, NO_LIMIT], 'A busy node may then get no new thread.'),
+  sysctlCondition('kernel.pid_max', 'nodes', [200_000, NO_LIMIT], 'A busy node may then get no new thread.'),
   {
-    ...sysctlCondition('fs.nr_open', 'nodes', [1_048_576, ANY], 'Containers ask for 655350 open files.'),
+    ...sysctlCondition('fs.nr_open', 'nodes', [1_048_576, NO_LIMIT], 'Containers ask for 655350 open files.'),
     name: 'open files',
   },
 ];

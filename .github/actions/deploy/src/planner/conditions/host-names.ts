@@ -21,15 +21,18 @@ export interface NameLookup {
 }
 
 /** Reads `db-1.internal=10.0.0.1=db-1.internal db-2.internal=?=?`, as `known_names` in probe-facts.sh prints it. */
-const parseNameLookups = (said: string): NameLookup[] =>
-  said
+const parseNameLookups = (printed: string): NameLookup[] =>
+  printed
     .split(' ')
-    .filter(one => one !== '')
-    .map(one => {
-      const [name = '', address, back] = one.split('=').map(word => (word === '?' ? null : word));
-      return { name: name ?? '', address: address ?? null, reverseName: back ?? null };
+    .filter(entry => entry !== '')
+    .map(entry => {
+      const [name, address, reverseName] = entry.split('=').map(word => (word === '?' ? null : word));
+      return { name: name ?? '', address: address ?? null, reverseName: reverseName ?? null };
     })
     .toSorted((a, b) => compareAddresses(a.name, b.name));
+
+const parseAddressesByName = (printed = ''): ReadonlyMap<string, string | null> =>
+  new Map(parseNameLookups(printed).map(({ name, address }) => [name, address]));
 
 /** The probe whose output `parseNameLookups` reads. */
 const NAME_LOOKUPS_FACT = { known_names: 'known_names "$host_names"' } as const;
@@ -37,7 +40,7 @@ const NAME_LOOKUPS_FACT = { known_names: 'known_names "$host_names"' } as const;
 /** Name of a fact that is collected from all machines: the address that each one resolves for its own name. */
 export const SELF_RESOLVED_IPS_PROBE_NAME = 'self_resolved_ips';
 
-const onlyItself = /^127\.0\.[01]\.1$/;
+const LOOPBACK_ADDRESS = /^127\.0\.[01]\.1$/;
 
 interface NameFault {
   readonly message: string;
@@ -51,33 +54,35 @@ interface NameFault {
 
 /** Returns the first fault in how the machine resolves the cluster's host names, because it may explain all others. */
 function firstNameFault(facts: Readonly<Record<string, string>>, { host }: MachineCheckInput): NameFault | null {
-  const all = parseNameLookups(facts['known_names'] ?? '');
-  const owners = new Map(
-    parseNameLookups(facts[SELF_RESOLVED_IPS_PROBE_NAME] ?? '').map(one => [one.name, one.address]),
+  const lookups = parseNameLookups(facts['known_names'] ?? '');
+  const trueAddresses = parseAddressesByName(facts[SELF_RESOLVED_IPS_PROBE_NAME]);
+  const linesFor = (faulty: readonly NameLookup[]): string[] =>
+    faulty.flatMap(({ name }) => (trueAddresses.get(name) == null ? [] : [`${trueAddresses.get(name)} ${name}`]));
+
+  const own = lookups.find(({ name }) => name === host.address);
+  if (own?.address != null && LOOPBACK_ADDRESS.test(own.address)) {
+    const message = `${host.address} is ${own.address} on that machine itself, where no other machine reaches it.`;
+    return { message, breaksCluster: true, etcHostsLines: linesFor([own]) };
+  }
+
+  const unresolved = lookups.filter(({ address }) => address === null);
+  if (unresolved.length > 0) {
+    const message = `${host.address} knows no address of ${unresolved.map(({ name }) => name).join(', ')}.`;
+    return { message, breaksCluster: true, etcHostsLines: linesFor(unresolved) };
+  }
+
+  const wrong = lookups.find(
+    ({ name, address }) => trueAddresses.get(name) != null && trueAddresses.get(name) !== address,
   );
-  const lines = (names: readonly NameLookup[]): string[] =>
-    names.flatMap(({ name }) => (owners.get(name) == null ? [] : [`${owners.get(name)} ${name}`]));
-  const listed = (names: readonly NameLookup[]): string => names.map(({ name }) => name).join(', ');
-  const own = all.find(({ name }) => name === host.address);
-  if (own?.address != null && onlyItself.test(own.address)) {
-    const says = `${host.address} is ${own.address} on that machine itself, where no other machine reaches it.`;
-    return { message: says, breaksCluster: true, etcHostsLines: lines([own]) };
+  if (wrong !== undefined) {
+    const message = `On ${host.address}, ${wrong.name} is ${wrong.address}, but that machine has ${trueAddresses.get(wrong.name)}.`;
+    return { message, breaksCluster: true, etcHostsLines: [] };
   }
-  const unknown = all.filter(({ address }) => address === null);
-  if (unknown.length > 0)
-    return {
-      message: `${host.address} knows no address of ${listed(unknown)}.`,
-      breaksCluster: true,
-      etcHostsLines: lines(unknown),
-    };
-  const other = all.find(({ name, address }) => owners.get(name) != null && owners.get(name) !== address);
-  if (other !== undefined) {
-    const says = `On ${host.address}, ${other.name} is ${other.address}, but that machine has ${owners.get(other.name)}.`;
-    return { message: says, breaksCluster: true, etcHostsLines: [] };
-  }
-  const backwards = all.find(({ name, reverseName }) => name !== host.address && reverseName !== name);
-  if (backwards === undefined) return null;
-  const { name, address, reverseName } = backwards;
+
+  const wrongInReverse = lookups.find(({ name, reverseName }) => name !== host.address && reverseName !== name);
+  if (wrongInReverse === undefined) return null;
+
+  const { name, address, reverseName } = wrongInReverse;
   return {
     message: `On ${host.address}, ${address} has ${reverseName ?? 'no name'}, not ${name}.`,
     breaksCluster: false,
@@ -109,26 +114,25 @@ export const HOST_NAMES_RESOLVE = conditionFromShellProbes({
 
 /** Returns the address that a machine resolves for its declared name; null if it knows none that others could use. */
 export function selfResolvedIp(examined: MachineCheckInput): string | null {
-  const own = parseNameLookups(factsOf(examined)['known_names'] ?? '').find(
-    ({ name }) => name === examined.host.address,
-  );
-  return own?.address == null || onlyItself.test(own.address) ? null : own.address;
+  const lookups = parseNameLookups(factsOf(examined)['known_names'] ?? '');
+  const own = lookups.find(({ name }) => name === examined.host.address);
+  return own?.address == null || LOOPBACK_ADDRESS.test(own.address) ? null : own.address;
 }
 
 /** Returns the address that each machine resolves for its own name, in the format of `parseNameLookups`. */
-export const formatSelfResolvedIps = (all: readonly MachineCheckInput[]): string =>
-  all
-    .flatMap(one => {
-      const own = selfResolvedIp(one);
-      return own === null ? [] : [`${one.host.address}=${own}`];
+export const formatSelfResolvedIps = (machines: readonly MachineCheckInput[]): string =>
+  machines
+    .flatMap(examined => {
+      const ip = selfResolvedIp(examined);
+      return ip === null ? [] : [`${examined.host.address}=${ip}`];
     })
     .join(' ');
 
 /** Returns the IPs of the other machines, for firewall rules; null if one of their names does not resolve. */
-export function resolvedPeerIps(others: readonly string[], examined: MachineCheckInput): readonly string[] | null {
-  const all = new Map(parseNameLookups(factsOf(examined)['known_names'] ?? '').map(one => [one.name, one.address]));
-  const found = others.map(other => (isHostNameRatherThanIp(other) ? (all.get(other) ?? null) : other));
-  return found.every(one => one !== null) ? found : null;
+export function resolvedPeerIps(peers: readonly string[], examined: MachineCheckInput): readonly string[] | null {
+  const addressesByName = parseAddressesByName(factsOf(examined)['known_names']);
+  const ips = peers.map(peer => (isHostNameRatherThanIp(peer) ? (addressesByName.get(peer) ?? null) : peer));
+  return ips.every(ip => ip !== null) ? ips : null;
 }
 
 /** A running container whose copy of /etc/hosts has other addresses than the machine resolves. */
@@ -143,16 +147,18 @@ interface OutdatedHostsCopy {
 /** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe-facts.sh prints it. */
 function oldCopies({ host, probeAnswer, files }: MachineCheckInput): OutdatedHostsCopy[] {
   const { known_names = '', copied_names = '' } = probeAnswer?.machineFacts ?? {};
-  const found = new Map(parseNameLookups(known_names).map(({ name, address }) => [name, address]));
+  const addressesByName = parseAddressesByName(known_names);
   const compose = files?.get('docker-compose.yml')?.toString() ?? '';
-  return copied_names.split(';').flatMap(one => {
-    const [container = '', path = '', ...differing] = one.split(' ');
+
+  return copied_names.split(';').flatMap(record => {
+    const [container = '', path = '', ...differing] = record.split(' ');
     const names = parseNameLookups(differing.join(' ')).flatMap(({ name, address: copied }) => {
-      const address = found.get(name) ?? null;
+      const address = addressesByName.get(name) ?? null;
       // Ignore the machine's own name and those in `extra_hosts`: the start scripts write these into the container.
       const isWritten = name === host.address || compose.includes(`- ${copied} ${name}\n`);
       return isWritten || address === null || address === copied ? [] : [{ name, address }];
     });
+
     const isOurs = allServicesOf(host).some(({ name }) => name === container);
     return isOurs && names.length > 0 ? [{ containerName: container, pathOnMachine: path, outdatedNames: names }] : [];
   });
@@ -170,7 +176,7 @@ const REPLACE_LINES = `file=$1 names=$2; shift 2
 others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (index(names, " " $i " ")) next } 1' "$file") &&
   printf '%s\\n' "$@" "$others" >"$file"`;
 
-const renew = ({ pathOnMachine, outdatedNames }: OutdatedHostsCopy): MachineChange =>
+const updateHostsCopy = ({ pathOnMachine, outdatedNames }: OutdatedHostsCopy): MachineChange =>
   runCommandChange(
     'sh',
     '-c',
@@ -193,13 +199,13 @@ export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromShellProbes({
   findFault: (_, examined) => {
     const containers = oldCopies(examined).map(({ containerName }) => containerName);
     const names = abbreviateList(oldNames(examined), 5);
-    const seen = `On ${examined.host.address}, the address of ${names} is old or missing in ${containers.join(', ')}.`;
-    return containers.length > 0 && seen;
+    const fault = `On ${examined.host.address}, the address of ${names} is old or missing in ${containers.join(', ')}.`;
+    return containers.length > 0 && fault;
   },
   whyItMatters: 'A container keeps the copy of /etc/hosts that it got at its start.',
   fix: examined => ({
     todo: 'Write the new addresses into the running containers, without a restart',
     command: spellCommand('doctor --fix'),
-    changes: oldCopies(examined).map(renew),
+    changes: oldCopies(examined).map(updateHostsCopy),
   }),
 });

@@ -30,24 +30,26 @@ export type RouteTarget = Pick<Route, 'toAddress' | 'port'>;
  * Returns the connections with which a machine tests whether the virtual IP is free; [] once a keepalived of this cluster
  * uses it. They include the SSH port, on which even a machine with a firewall answers.
  */
-function toFreeAddress({ desired, machines }: Fleet, { tools = [], maintenance }: CompiledHost): RouteTarget[] {
-  const moving = maintenance || tools.every(({ name }) => name !== KEEPALIVED) ? null : virtualIpOf(desired.hosts);
-  if (moving === null) return [];
-  if ([...machines.values()].some(({ keepalived }) => keepalived?.virtual_ip === moving.address)) return [];
-  return [moving.port, 22].map(port => ({ toAddress: moving.address, port }));
+function virtualIpTargets({ desired, machines }: Fleet, { tools = [], maintenance }: CompiledHost): RouteTarget[] {
+  const runsKeepalived = !maintenance && tools.some(({ name }) => name === KEEPALIVED);
+  const virtualIp = runsKeepalived ? virtualIpOf(desired.hosts) : null;
+  if (virtualIp === null) return [];
+
+  const isAlreadyOurs = [...machines.values()].some(({ keepalived }) => keepalived?.virtual_ip === virtualIp.address);
+  return isAlreadyOurs ? [] : [virtualIp.port, 22].map(port => ({ toAddress: virtualIp.address, port }));
 }
 
 export const targetsOfProxiesAndMonitoring = (fleet: Fleet, host: CompiledHost): RouteTarget[] => [
   ...routesFrom(fleet, host, 'prometheus'),
   ...routesFrom(fleet, host, 'haproxy'),
-  ...toFreeAddress(fleet, host),
+  ...virtualIpTargets(fleet, host),
 ];
 
 /**
  * Whether a firewall or a missing route blocked the connection. A refused port is reachable: nothing listens there yet.
  */
-export const isBlockedConnection = (found: ConnectResult | undefined): boolean =>
-  found === 'timeout' || found === 'unreachable';
+export const isBlockedConnection = (result: ConnectResult | undefined): boolean =>
+  result === 'timeout' || result === 'unreachable';
 
 export const describeBlockedRoute = ({ fromAddress, toAddress, port, portName }: Route): string =>
   `${fromAddress} cannot reach ${hostPort(toAddress, port)} (${portName})`;
@@ -56,6 +58,7 @@ export const describeBlockedRoute = ({ fromAddress, toAddress, port, portName }:
 export const blockedRoutes = ({ host, fleet, probeAnswer }: MachineCheckInput, source: RouteSource): Route[] => {
   const results = probeAnswer?.connectResultsByTarget ?? {};
   if (!Object.values(results).some(isBlockedConnection)) return [];
+
   return routesFrom(fleet, host, source).filter(({ toAddress, port }) =>
     isBlockedConnection(results[hostPort(toAddress, port)]),
   );
@@ -70,6 +73,7 @@ function listRoutes(routes: readonly Route[]): string {
     .map(({ toAddress, port, portName }) => `${hostPort(toAddress, port)} (${portName})`);
   const rest = routes.slice(NAMED_ROUTES);
   if (rest.length === 0) return named.join(', ');
+
   const ports = [...new Set(rest.map(({ port }) => port))].sort((a, b) => a - b);
   const targets = [...new Set(rest.map(({ toAddress }) => toAddress))];
   const machines = targets.length > NAMED_ROUTES ? plural(targets.length, 'machine') : targets.join(', ');
@@ -81,10 +85,11 @@ const blockedRoutesFrom =
   (source: RouteSource): MachineCondition['findFault'] =>
   examined => {
     if (examined.probeAnswer === undefined) return null;
+
     // The condition of the nodes names a port that both a node and a tool need.
-    const told = new Set(source === 'nodes' ? [] : blockedRoutes(examined, 'nodes').map(describeBlockedRoute));
-    const shut = blockedRoutes(examined, source).filter(route => !told.has(describeBlockedRoute(route)));
-    return shut.length > 0 && `${examined.host.address} cannot reach ${listRoutes(shut)}.`;
+    const alreadyNamed = new Set(source === 'nodes' ? [] : blockedRoutes(examined, 'nodes').map(describeBlockedRoute));
+    const blocked = blockedRoutes(examined, source).filter(route => !alreadyNamed.has(describeBlockedRoute(route)));
+    return blocked.length > 0 && `${examined.host.address} cannot reach ${listRoutes(blocked)}.`;
   };
 
 /**
@@ -144,7 +149,8 @@ const VIRTUAL_IP_IS_FREE: MachineCondition = {
   factCommands: {},
   findFault: ({ host, fleet, probeAnswer }) => {
     if (probeAnswer === undefined) return null;
-    const answered = toFreeAddress(fleet, host).find(({ toAddress, port }) =>
+
+    const answered = virtualIpTargets(fleet, host).find(({ toAddress, port }) =>
       ['open', 'refused'].includes(probeAnswer.connectResultsByTarget[hostPort(toAddress, port)] ?? ''),
     );
     return (
@@ -172,8 +178,8 @@ export const SSH_FORWARDS_PORTS: MachineCondition = {
   // No shell command is needed: this program tests the forwarding itself, and stores the result as `forwards`.
   factCommands: {},
   findFault: ({ host, probeAnswer }) => {
-    const seen = probeAnswer?.machineFacts['forwards'] ?? '?';
-    return seen === '?' ? null : seen === 'no' && forwardsNothing(host.address);
+    const forwards = probeAnswer?.machineFacts['forwards'] ?? '?';
+    return forwards === '?' ? null : forwards === 'no' && forwardsNothing(host.address);
   },
   whyItMatters: 'This tool reaches StarRocks through such ports.',
   fix: SSH_FORWARDING_FIX,
@@ -195,9 +201,9 @@ export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
   checkedBefore: 'start',
   refusalCode: null,
   factCommands: { reverse_lookup: 'answer_about "reverse $address" "$network_answers"' },
-  findFault: ({ reverse_lookup: seen }, { host }) =>
+  findFault: ({ reverse_lookup }, { host }) =>
     // A machine that is declared by host name passes, because its start script writes that name into /etc/hosts.
-    seen === 'hangs' &&
+    reverse_lookup === 'hangs' &&
     !isHostNameRatherThanIp(host.address) &&
     `A look-up of the name of ${host.address} there does not answer within 4 s.`,
   whyItMatters: 'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
@@ -210,7 +216,7 @@ export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
 });
 
 /** Reads an address as the kernel lists it. */
-const fromKernel = (listed: string): string =>
+const parseKernelAddress = (listed: string): string =>
   listed.includes('.') ? listed : (shortIpv6(listed.replace(/(.{4})(?=.)/g, '$1:')) ?? listed);
 
 export const HAS_ITS_ADDRESS = conditionFromShellProbes({
@@ -225,9 +231,11 @@ export const HAS_ITS_ADDRESS = conditionFromShellProbes({
     const address = isHostNameRatherThanIp(declared) ? selfResolvedIp(examined) : declared;
     // host-names.ts reports a name without an address. Every machine has all of 127.0.0.0/8.
     if (address === null || address.startsWith('127.')) return false;
-    const own = (own_addresses.match(/\S+/g) ?? []).map(fromKernel);
+
+    const own = (own_addresses.match(/\S+/g) ?? []).map(parseKernelAddress);
     if (own.length === 0) return null;
-    const usable = own.filter(one => !/^(127\.|::1$|fe80:)/.test(one));
+
+    const usable = own.filter(ip => !/^(127\.|::1$|fe80:)/.test(ip));
     const others = usable.length === 0 ? '' : ` It has ${abbreviateList(usable, 4)}.`;
     return !own.includes(address) && `No network interface of the machine ${declared} has that address.${others}`;
   },

@@ -18,7 +18,7 @@ function addedFolders({ host, machine }: MachineCheckInput): WrittenFolder[] {
 }
 
 /** Counts the other machines with a disk for this folder; 0 unless they are most of those that have the folder. */
-function othersWithDisk({ host, fleet }: MachineCheckInput, path: string): number {
+function countMachinesWithDisk({ host, fleet }: MachineCheckInput, path: string): number {
   const mounts = [...fleet.machines].flatMap(([address, { disks }]) =>
     address === host.address ? [] : (disks.find(disk => disk.path === path)?.mount_point ?? []),
   );
@@ -30,13 +30,18 @@ function othersWithDisk({ host, fleet }: MachineCheckInput, path: string): numbe
  * Returns the new folders that may be on the root disk by mistake. Logs and `deploy_dir` are usually there, so they
  * count only if other machines have a disk for them.
  */
-function foldersOnRootDisk(examined: MachineCheckInput): { readonly path: string; readonly others: number }[] {
+function foldersOnRootDisk(
+  examined: MachineCheckInput,
+): { readonly path: string; readonly machinesWithDisk: number }[] {
   const { host, machine } = examined;
   if (machine.disks.every(({ mount_point }) => mount_point !== '/')) return [];
+
   return newFoldersOf(host, machine).flatMap(({ use, host: path }) => {
     if (!isOnRootDiskUnasked(host, machine, path)) return [];
-    const others = othersWithDisk(examined, path);
-    return others === 0 && (use === 'log' || isInDeployDir(host, path)) ? [] : { path, others };
+
+    const machinesWithDisk = countMachinesWithDisk(examined, path);
+    const isUsuallyOnRootDisk = use === 'log' || isInDeployDir(host, path);
+    return machinesWithDisk === 0 && isUsuallyOnRootDisk ? [] : { path, machinesWithDisk };
   });
 }
 
@@ -44,13 +49,16 @@ const NOT_ON_ROOT_DISK: MachineCondition = {
   name: 'new folders are not on the root disk',
   appliesTo: 'nodes',
   checkedBefore: 'start',
-  refusalCode: examined => (foldersOnRootDisk(examined).some(({ others }) => others > 0) ? 'E_NOT_MOUNTED' : null),
+  refusalCode: examined =>
+    foldersOnRootDisk(examined).some(({ machinesWithDisk }) => machinesWithDisk > 0) ? 'E_NOT_MOUNTED' : null,
   factCommands: null,
   findFault: examined => {
-    const all = foldersOnRootDisk(examined);
-    const missing = all.filter(({ others }) => others > 0);
-    const paths = (missing.length > 0 ? missing : all).map(({ path }) => path);
-    const unlike = missing[0] === undefined ? '' : `, unlike on ${plural(missing[0].others, 'other machine')}`;
+    const folders = foldersOnRootDisk(examined);
+    const lackingDisk = folders.filter(({ machinesWithDisk }) => machinesWithDisk > 0);
+    const paths = (lackingDisk.length > 0 ? lackingDisk : folders).map(({ path }) => path);
+
+    const unlike =
+      lackingDisk[0] === undefined ? '' : `, unlike on ${plural(lackingDisk[0].machinesWithDisk, 'other machine')}`;
     const are = paths.length === 1 ? 'is' : 'are';
     return paths.length > 0 && `${joinWithAnd(paths)} on ${examined.host.address} ${are} on the root disk${unlike}.`;
   },
@@ -77,13 +85,14 @@ const HOLD_NO_OTHER_FILES = conditionFromShellProbes({
     const { host } = examined;
     const added = addedFolders(examined).flatMap(({ host: path }) => (isInDeployDir(host, path) ? [] : path));
     const listings = `/${printed}`.split(/\/\.(?=\/)/).slice(1);
-    const found = examinedFoldersOf(host).flatMap((path, at) => {
-      const names = listings[at]?.split('/').filter(Boolean).toSorted() ?? [];
+
+    const faults = examinedFoldersOf(host).flatMap((path, index) => {
+      const names = listings[index]?.split('/').filter(Boolean).toSorted() ?? [];
       const isNew = path === host.deploy_dir ? isNewMachine(examined) : added.includes(path);
       const shown = [...names.slice(0, MAX_NAMED), ...(names.length > MAX_NAMED ? ['more'] : [])];
       return isNew && names.length > 0 ? `${path} on ${host.address} already holds ${joinWithAnd(shown)}.` : [];
     });
-    return found.length > 0 && found.join(' ');
+    return faults.length > 0 && faults.join(' ');
   },
   whyItMatters:
     'Nodes delete files in subfolders whose names they use too, such as `tmp`, and `rejoin` moves all aside.',

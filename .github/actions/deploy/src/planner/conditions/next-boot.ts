@@ -18,27 +18,25 @@ interface SettingAtNextBoot {
 }
 
 /** Reads `NAME=VALUE=FILE;`, as `late_settings` in probe-facts.sh prints it. */
-const lateSettings = (said: string): SettingAtNextBoot[] =>
-  [...said.matchAll(/([^=;]+)=([^=;]*)=([^;]+);/g)].map(([, name = '', value = '', file = '']) => ({
+const parseLateSettings = (printed: string): SettingAtNextBoot[] =>
+  [...printed.matchAll(/([^=;]+)=([^=;]*)=([^;]+);/g)].map(([, name = '', value = '', file = '']) => ({
     name,
     value,
     file,
   }));
 
 /** Whether a kernel or port condition that holds now would fail once the next boot sets this sysctl value. */
-function breaks({ name, value }: SettingAtNextBoot, examined: MachineCheckInput): boolean {
+function breaksCondition({ name, value }: SettingAtNextBoot, examined: MachineCheckInput): boolean {
   const { machineFacts = {}, connectResultsByTarget = {} } = examined.probeAnswer ?? {};
+
   return [...KERNEL_CONDITIONS, ...PORT_CONDITIONS].some(condition => {
-    const [fact] =
-      Object.entries(condition.factCommands ?? {}).find(([, command]) => command === readSysctlCommand(name)) ?? [];
+    const factCommands = Object.entries(condition.factCommands ?? {});
+    const [fact] = factCommands.find(([, command]) => command === readSysctlCommand(name)) ?? [];
     if (fact === undefined) return false;
-    const booted = {
-      ...examined,
-      probeAnswer: { machineFacts: { ...machineFacts, [fact]: value }, connectResultsByTarget },
-    };
-    return (
-      evaluateCondition(condition, examined)?.level === 'ok' && evaluateCondition(condition, booted)?.level === 'warn'
-    );
+
+    const holdsNow = evaluateCondition(condition, examined)?.level === 'ok';
+    const probeAnswer = { machineFacts: { ...machineFacts, [fact]: value }, connectResultsByTarget };
+    return holdsNow && evaluateCondition(condition, { ...examined, probeAnswer })?.level === 'warn';
   });
 }
 
@@ -49,8 +47,8 @@ const SETTINGS_STAY = conditionFromShellProbes({
   refusalCode: null,
   factCommands: { late_settings: `late_settings ${SYSCTL_FILE}` },
   findFault: ({ late_settings }, examined) => {
-    const undone = lateSettings(late_settings)
-      .filter(one => breaks(one, examined))
+    const undone = parseLateSettings(late_settings)
+      .filter(setting => breaksCondition(setting, examined))
       .map(({ name, value, file }) => `${file} sets ${name} to ${value}`);
     return undone.length > 0 && `At the next boot of ${examined.host.address}, ${undone.join(', and ')}.`;
   },
@@ -71,7 +69,7 @@ function addToTemplate({ probeAnswer }: MachineCheckInput, lines: readonly strin
 export const addToEtcHosts = (examined: MachineCheckInput, lines: readonly string[]): MachineChange[] =>
   lines.length === 0 ? [] : [{ kind: 'add', path: '/etc/hosts', lines }, ...addToTemplate(examined, lines)];
 
-const passingLines = (said = ''): string[] => said.split(';').filter(line => line !== '');
+const parseLines = (printed = ''): string[] => printed.split(';').filter(line => line !== '');
 
 const NAMES_STAY = conditionFromShellProbes({
   name: 'names outlast the next boot',
@@ -80,16 +78,16 @@ const NAMES_STAY = conditionFromShellProbes({
   refusalCode: null,
   factCommands: { passing_lines: 'hosts_lines_lost_at_boot "$host_names"' },
   findFault: ({ passing_lines }, { host }) => {
-    const names = passingLines(passing_lines).map(line => line.split(' ')[1]);
-    const seen = `At the next boot of ${host.address}, cloud-init rewrites /etc/hosts, without ${names.join(', ')}.`;
-    return names.length > 0 && seen;
+    const names = parseLines(passing_lines).map(line => line.split(' ')[1]);
+    const fault = `At the next boot of ${host.address}, cloud-init rewrites /etc/hosts, without ${names.join(', ')}.`;
+    return names.length > 0 && fault;
   },
   whyItMatters: 'The nodes there look up these names.',
   factCommandsOfFix: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined =>
     automaticFix(
       "Write their lines also into cloud-init's template of /etc/hosts, in /etc/cloud/templates",
-      addToTemplate(examined, passingLines(examined.probeAnswer?.machineFacts['passing_lines'])),
+      addToTemplate(examined, parseLines(examined.probeAnswer?.machineFacts['passing_lines'])),
     ),
 });
 
@@ -100,7 +98,7 @@ const DISKS_STAY = conditionFromShellProbes({
   refusalCode: null,
   factCommands: { disks_by_device: 'disks_by_device "$deploy_dir" $node_folders' },
   findFault: ({ disks_by_device }, { host }) => {
-    const disks = passingLines(disks_by_device).map(line => line.replace(' ', ' at '));
+    const disks = parseLines(disks_by_device).map(line => line.replace(' ', ' at '));
     return disks.length > 0 && `/etc/fstab on ${host.address} names disks by device: ${disks.join(', ')}.`;
   },
   whyItMatters:

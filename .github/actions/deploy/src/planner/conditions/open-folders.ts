@@ -10,15 +10,17 @@ import { newFoldersOf } from '../world/disks/written-folders.ts';
 import { nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,
+  type ConditionFix,
   conditionFromShellProbes,
   type MachineCheckInput,
   type MachineCondition,
   runCommandChange,
 } from './condition.ts';
+import { outermostFolders } from './disks.ts';
 
 type PrivateFolder = Pick<FilledFolder, 'use' | 'path'>;
 
-/** Returns the folders in which the nodes of a machine, and the runs, keep what no other account may read. */
+/** Returns the folders in which the nodes of a machine, and the runs, keep files that no other account may read. */
 export function privateFoldersOf(host: CompiledHost): PrivateFolder[] {
   const nodes = new Set<string>(nodeServicesOf(host).map(({ name }) => name));
   return [
@@ -61,12 +63,14 @@ function holdsOnly({ names }: OpenFolder, patterns: string): boolean {
   return names.every(name => usualName.test(name));
 }
 
+type FolderOwner = 'ours' | 'shared';
+
 /**
  * Says whose folder this is. `ours`: we have made it, or it holds nothing but the files of this cluster; machines have
  * no record of folders from 0.8.0 and earlier. `shared`: the cluster uses it among other files. null: the cluster
  * does not use it.
  */
-function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): 'ours' | 'shared' | null {
+function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): FolderOwner | null {
   const { path, isRecorded, names } = folder;
   if (path === host.deploy_dir) {
     if (machine.last_deploy === null) return null;
@@ -75,15 +79,16 @@ function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): 'our
   if (newFoldersOf(host, machine).some(({ host: newPath }) => newPath === path)) return null;
 
   const declared = privateFoldersOf(host);
-  const use = declared.find(one => one.path === path)?.use;
-  if (use === 'state') return 'ours';
-  if (use !== undefined) {
+  const uses = declared.filter(candidate => candidate.path === path).map(({ use }) => use);
+  if (uses[0] === 'state') return 'ours';
+  if (uses.length > 0) {
     // A folder that is used for two things, such as metadata and logs, has the names of both.
-    const usualNames = declared.flatMap(one => (one.path === path && one.use !== 'state' ? USUAL_NAMES[one.use] : []));
+    const usualNames = uses.flatMap(use => (use === 'state' ? [] : USUAL_NAMES[use]));
     return isRecorded || holdsOnly(folder, usualNames.join(' ')) ? 'ours' : 'shared';
   }
 
-  const isPartOfStorage = declared.some(one => one.use === 'storage' && path.replace(/\/[^/]+$/, '') === one.path);
+  const parentPath = path.replace(/\/[^/]+$/, '');
+  const isPartOfStorage = declared.some(parent => parent.use === 'storage' && parent.path === parentPath);
   if (isRecorded && isPartOfStorage) return 'ours';
 
   // This is a copy, or a folder that a node has left. Somebody else may use it by now.
@@ -93,65 +98,62 @@ function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): 'our
 }
 
 /** Returns the open folders of one kind; null if the machine cannot tell, or the SSH user depends on an open one. */
-function openFoldersOf(examined: MachineCheckInput, owner: 'ours' | 'shared'): string[] | null {
-  const all = parseOpenFolders(examined.probeAnswer?.machineFacts['open_folders'] ?? '?');
-  if (all.some(({ path }) => path === '?')) return null;
+function openFoldersOf(examined: MachineCheckInput, owner: FolderOwner): string[] | null {
+  const openFolders = parseOpenFolders(examined.probeAnswer?.machineFacts['open_folders'] ?? '?');
+  if (openFolders.some(({ path }) => path === '?')) return null;
 
-  const folders = all.filter(folder => ownerOf(folder, examined) === owner);
+  const folders = openFolders.filter(folder => ownerOf(folder, examined) === owner);
   const paths = folders.flatMap(({ path, isLent }) => (isLent ? [] : path));
   return paths.length === 0 && folders.length > 0 ? null : paths;
 }
-
-/** Leaves out the folders inside another listed one. */
-const outermost = (paths: readonly string[]): string[] =>
-  paths.filter(path => !paths.some(parent => path.startsWith(`${parent}/`)));
 
 const closeWords = (paths: readonly string[]): string[] => ['chmod', 'o=', ...paths];
 
 const CLOSE_FOLDERS =
   'Close the folders to other accounts. A log shipper then needs a permission: see .github/actions/deploy/docs/security.md';
 
-const factCommands = { open_folders: 'open_folders "$deploy_dir" $filled_folders' };
+interface ClosedFoldersCheck extends Pick<MachineCondition, 'name' | 'whyItMatters'> {
+  readonly owner: FolderOwner;
+  /** Returns the words that follow "Every account can read". */
+  readonly describe: (paths: readonly string[]) => string;
+  readonly fix: (paths: readonly string[]) => ConditionFix;
+}
 
-export const OWN_FOLDERS_ARE_CLOSED: MachineCondition = conditionFromShellProbes({
+const closedFoldersCondition = ({ name, whyItMatters, owner, describe, fix }: ClosedFoldersCheck): MachineCondition =>
+  conditionFromShellProbes({
+    name,
+    appliesTo: 'all',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: { open_folders: 'open_folders "$deploy_dir" $filled_folders' },
+    findFault: (_, examined) => {
+      const paths = openFoldersOf(examined, owner);
+      if (paths === null) return null;
+      return paths.length > 0 && `Every account of ${examined.host.address} can read ${describe(paths)}.`;
+    },
+    whyItMatters,
+    fix: examined => fix(openFoldersOf(examined, owner) ?? []),
+  });
+
+export const OWN_FOLDERS_ARE_CLOSED = closedFoldersCondition({
   name: 'folders are closed to other accounts',
-  appliesTo: 'all',
-  checkedBefore: null,
-  refusalCode: null,
-  factCommands,
-  findFault: (_, examined) => {
-    const paths = openFoldersOf(examined, 'ours');
-    if (paths === null) return null;
-    return paths.length > 0 && `Every account of ${examined.host.address} can read ${joinWithAnd(outermost(paths))}.`;
-  },
+  owner: 'ours',
+  describe: paths => joinWithAnd(outermostFolders(paths)),
   whyItMatters: 'Metadata and logs hold passwords and keys, and storage folders hold the rows.',
-  fix: examined => {
-    const paths = openFoldersOf(examined, 'ours') ?? [];
-    return {
-      ...automaticFix(CLOSE_FOLDERS, [runCommandChange(...closeWords(paths))]),
-      alsoDoes: `Without a restart, close ${paths.join(', ')}`,
-    };
-  },
+  fix: paths => ({
+    ...automaticFix(CLOSE_FOLDERS, [runCommandChange(...closeWords(paths))]),
+    alsoDoes: `Without a restart, close ${paths.join(', ')}`,
+  }),
 });
 
-const SHARED_FOLDERS_ARE_CLOSED = conditionFromShellProbes({
+const SHARED_FOLDERS_ARE_CLOSED = closedFoldersCondition({
   name: 'shared folders are closed to other accounts',
-  appliesTo: 'all',
-  checkedBefore: null,
-  refusalCode: null,
-  factCommands,
-  findFault: (_, examined) => {
-    const paths = openFoldersOf(examined, 'shared');
-    if (paths === null) return null;
-    return (
-      paths.length > 0 &&
-      `Every account of ${examined.host.address} can read ${joinWithAnd(paths)}, where the cluster writes among other files.`
-    );
-  },
+  owner: 'shared',
+  describe: paths => `${joinWithAnd(paths)}, where the cluster writes among other files`,
   whyItMatters: 'The files of a node may hold passwords, keys and rows, and `deploy_dir` shows the settings.',
-  fix: examined => ({
+  fix: paths => ({
     todo: 'Give the cluster a folder of its own in cluster.yaml. Or close the folder, if no other account needs it',
-    command: shellLine(['sudo', ...closeWords(openFoldersOf(examined, 'shared') ?? [])]),
+    command: shellLine(['sudo', ...closeWords(paths)]),
   }),
 });
 

@@ -26,16 +26,17 @@ export const RUNC_PROBE = { runc_package: 'rpm -q runc >/dev/null 2>&1 && echo i
 const hasRunc = (examined: MachineCheckInput): boolean => factOf(examined, 'runc_package') === 'installed';
 
 /** Updates the package lists, which a new machine lacks. A failure is ignored: one broken repository does no harm. */
-const UPDATE: MachineChange = { kind: 'try', commandWords: ['apt-get', 'update'] };
+const UPDATE_PACKAGE_LISTS: MachineChange = { kind: 'try', commandWords: ['apt-get', 'update'] };
 
 /**
  * Returns the changes that install these packages; [] if the distribution is unknown. The packages must have the same
  * names on every distribution.
  */
 export function installPackages(examined: MachineCheckInput, ...packages: readonly string[]): MachineChange[] {
-  const manager = MANAGERS.find(([name]) => name.test(systemOf(examined)))?.[1];
+  const manager = MANAGERS.find(([pattern]) => pattern.test(systemOf(examined)))?.[1];
   if (manager === undefined || hasEnded(examined)) return [];
-  return [...(manager[0] === 'apt-get' ? [UPDATE] : []), runCommandChange(...manager, ...packages)];
+
+  return [...(manager[0] === 'apt-get' ? [UPDATE_PACKAGE_LISTS] : []), runCommandChange(...manager, ...packages)];
 }
 
 export const DOCKER_INSTALL_URL = 'https://docs.docker.com/engine/install/';
@@ -44,7 +45,7 @@ export const DOCKER_INSTALL_URL = 'https://docs.docker.com/engine/install/';
  * Returns the distribution's own packages for Compose v2; null if it has none. Debian has v2 since release 13, under
  * the name that v1 had. Its `docker` command is a separate package, which apt skips if recommended packages are off.
  */
-function ownCompose(examined: MachineCheckInput): readonly string[] | null {
+function distributionComposePackages(examined: MachineCheckInput): readonly string[] | null {
   const system = systemOf(examined);
   if (/^ubuntu\b/.test(system)) return ['docker-compose-v2'];
   return Number(/^debian (\d+)/.exec(system)?.[1] ?? 0) >= 13 ? ['docker-compose', 'docker-cli'] : null;
@@ -52,11 +53,12 @@ function ownCompose(examined: MachineCheckInput): readonly string[] | null {
 
 /** Docker's own repository, for distributions without Docker Engine or without Compose v2. */
 const REPOSITORY = 'https://download.docker.com/linux';
-const FROM_REPOSITORY = ['docker-ce', 'docker-ce-cli', 'containerd.io', 'docker-compose-plugin'];
-const DEBIAN: Readonly<Record<string, string>> = { 12: 'bookworm' };
+const REPOSITORY_PACKAGES = ['docker-ce', 'docker-ce-cli', 'containerd.io', 'docker-compose-plugin'];
+const DEBIAN_SUITES: Readonly<Record<string, string>> = { 12: 'bookworm' };
 
-function repository(system: string): MachineChange[] {
-  const suite = DEBIAN[/^debian (\d+)/.exec(system)?.[1] ?? ''];
+/** Returns the changes that add Docker's repository; [] if it has none for this distribution. */
+function addDockerRepository(system: string): MachineChange[] {
+  const suite = DEBIAN_SUITES[/^debian (\d+)/.exec(system)?.[1] ?? ''];
   if (suite !== undefined) {
     const key = '/etc/apt/keyrings/docker.asc';
     const source = [
@@ -67,15 +69,17 @@ function repository(system: string): MachineChange[] {
       `Signed-By: ${key}`,
     ];
     return [
-      UPDATE,
+      UPDATE_PACKAGE_LISTS,
       runCommandChange('apt-get', 'install', '-y', 'ca-certificates', 'curl'),
       runCommandChange('install', '-d', '/etc/apt/keyrings'),
       runCommandChange('curl', '-fsSL', '-o', key, `${REPOSITORY}/debian/gpg`),
       { kind: 'write', path: '/etc/apt/sources.list.d/docker.sources', lines: source },
     ];
   }
+
   const family = /^(fedora|rhel|centos|rocky|almalinux)\b/.exec(system)?.[1];
   if (family === undefined) return [];
+
   const name = family === 'fedora' || family === 'rhel' ? family : 'centos';
   return [
     runCommandChange('curl', '-fsSL', '-o', '/etc/yum.repos.d/docker-ce.repo', `${REPOSITORY}/${name}/docker-ce.repo`),
@@ -118,14 +122,19 @@ export function installDocker(examined: MachineCheckInput): {
   readonly sourcePhrase: string;
   readonly changes: readonly MachineChange[];
 } {
-  const own = ownCompose(examined);
-  if (own !== null)
-    return { sourcePhrase: '', changes: [...installPackages(examined, 'docker.io', ...own), ...startDocker(examined)] };
-  const first = repository(systemOf(examined));
-  if (first.length === 0 || hasEnded(examined) || hasRunc(examined)) return { sourcePhrase: '', changes: [] };
+  const compose = distributionComposePackages(examined);
+  if (compose !== null)
+    return {
+      sourcePhrase: '',
+      changes: [...installPackages(examined, 'docker.io', ...compose), ...startDocker(examined)],
+    };
+
+  const addRepository = addDockerRepository(systemOf(examined));
+  if (addRepository.length === 0 || hasEnded(examined) || hasRunc(examined)) return { sourcePhrase: '', changes: [] };
+
   return {
     sourcePhrase: " from Docker's own repository",
-    changes: [...first, ...installPackages(examined, ...FROM_REPOSITORY), ...startDocker(examined)],
+    changes: [...addRepository, ...installPackages(examined, ...REPOSITORY_PACKAGES), ...startDocker(examined)],
   };
 }
 
@@ -146,15 +155,17 @@ export function manualDockerAdvice(examined: MachineCheckInput): string {
 export function installCompose(examined: MachineCheckInput): MachineChange[] {
   const engine = factOf(examined, 'docker_package');
   if (engine === 'docker-ce') return installPackages(examined, 'docker-compose-plugin');
-  const own = engine === 'docker.io' ? ownCompose(examined) : null;
-  return own === null ? [] : installPackages(examined, ...own);
+
+  const compose = engine === 'docker.io' ? distributionComposePackages(examined) : null;
+  return compose === null ? [] : installPackages(examined, ...compose);
 }
 
 /** Returns the changes that start an NTP client. Installs chrony if there is none; Fedora's family calls it chronyd. */
 export function enableTimeSync(examined: MachineCheckInput): MachineChange[] {
   const client = factOf(examined, 'ntp_client');
   if (client === 'off') return [runCommandChange('timedatectl', 'set-ntp', 'true')];
-  const installed = client === 'on' ? [] : installPackages(examined, 'chrony');
+
+  const install = client === 'on' ? [] : installPackages(examined, 'chrony');
   const service = /\b(?:debian|ubuntu)\b/.test(systemOf(examined)) ? 'chrony' : 'chronyd';
-  return installed.length === 0 ? [] : [...installed, runCommandChange('systemctl', 'enable', '--now', service)];
+  return install.length === 0 ? [] : [...install, runCommandChange('systemctl', 'enable', '--now', service)];
 }

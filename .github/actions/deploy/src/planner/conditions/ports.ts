@@ -19,10 +19,10 @@ interface TakenPort {
 }
 
 /** Ports of the machine's services that another program uses. */
-const taken = ({ host, machine }: MachineCheckInput): TakenPort[] =>
+const takenPorts = ({ host, machine }: MachineCheckInput): TakenPort[] =>
   allServicesOf(host).flatMap(service =>
     Object.entries(openedPorts(service)).flatMap(([name, port]) => {
-      const listener = machine.listeners.find(one => one.port === port && one.service === null);
+      const listener = machine.listeners.find(candidate => candidate.port === port && candidate.service === null);
       return listener === undefined ? [] : [{ service, portName: name, listener }];
     }),
   );
@@ -34,14 +34,17 @@ function otherPortAdvice(
 ): string {
   if ('port' in service) return '';
   if (!(portName in service.ports)) return `, or write another port into \`${service.kind}_conf\``;
+
   // All FEs share their ports, so these can change only while no FE is deployed.
-  const mayChange = desired.hosts.every(({ address, fe }) => {
-    const other = machines.get(address);
-    return fe === null || (other !== undefined && isUndeployedMachine(other, desired));
+  const mayChangeFePorts = desired.hosts.every(({ address, fe }) => {
+    const feMachine = machines.get(address);
+    return fe === null || (feMachine !== undefined && isUndeployedMachine(feMachine, desired));
   });
-  if (isUndeployedMachine(machine, desired) && (service.kind === 'be' || mayChange))
+  if (isUndeployedMachine(machine, desired) && (service.kind === 'be' || mayChangeFePorts))
     return `, or run ${quoteCommand('ports')}, which finds a free port and writes it into cluster.yaml`;
-  const isDeployed = [...machine.containers, ...machine.hand_made_containers].some(one => one.service === service.name);
+
+  const containers = [...machine.containers, ...machine.hand_made_containers];
+  const isDeployed = containers.some(container => container.service === service.name);
   if (isDeployed) return ': this node was deployed with that port';
   if (service.kind === 'be') return ', or write another port into `ports` of this host';
   return ', or write `fe: none` at this host: all FEs use the same ports, and those that are deployed keep theirs';
@@ -53,9 +56,9 @@ export const PORTS_ARE_FREE: MachineCondition = {
   checkedBefore: 'anything',
   factCommands: null,
   // A taken port of a proxy or of monitoring is only a warning, because the cluster works without them.
-  refusalCode: examined => (taken(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
+  refusalCode: examined => (takenPorts(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
   findFault: examined => {
-    const [first, ...more] = taken(examined).map(({ service, portName, listener: { port, owner_process } }) => ({
+    const [first, ...more] = takenPorts(examined).map(({ service, portName, listener: { port, owner_process } }) => ({
       port: `${portName} ${port} of ${service.name}`,
       owner: owner_process,
     }));
@@ -64,7 +67,7 @@ export const PORTS_ARE_FREE: MachineCondition = {
   },
   whyItMatters: 'A service does not start without its ports.',
   fix: examined => {
-    const [first] = taken(examined);
+    const [first] = takenPorts(examined);
     const todo =
       first?.listener.owner_process === '?'
         ? 'The SSH user cannot see which program uses the port, and it may belong to this cluster. Log in as root, or set `ssh: { sudo: true }`'
@@ -76,13 +79,13 @@ export const PORTS_ARE_FREE: MachineCondition = {
 /** Ports of this machine's services that Linux may give to outgoing connections. */
 function portsInEphemeralRange({ host }: MachineCheckInput, range: string, reserved: string): number[] {
   const [first = 0, last = 0] = range.split(/\s+/).map(Number);
-  const kept = reserved
+  const reservedRanges = reserved
     .split(',')
     .map(part => part.split('-').map(Number))
     .map(([from = 0, to = from]) => ({ from, to }));
-  return portsOfHost(host).filter(
-    port => port >= first && port <= last && !kept.some(({ from, to }) => port >= from && port <= to),
-  );
+  const isReserved = (port: number): boolean => reservedRanges.some(({ from, to }) => port >= from && port <= to);
+
+  return portsOfHost(host).filter(port => port >= first && port <= last && !isReserved(port));
 }
 
 export const PORT_CONDITIONS: readonly MachineCondition[] = [
@@ -97,8 +100,8 @@ export const PORT_CONDITIONS: readonly MachineCondition[] = [
       reserved_ports: readSysctlCommand('net.ipv4.ip_local_reserved_ports'),
     },
     findFault: ({ client_ports: range, reserved_ports: reserved }, examined) => {
-      const given = portsInEphemeralRange(examined, range, reserved).join(', ');
-      return given !== '' && `Linux on ${examined.host.address} gives ${given} to any program that connects somewhere.`;
+      const ports = portsInEphemeralRange(examined, range, reserved).join(', ');
+      return ports !== '' && `Linux on ${examined.host.address} gives ${ports} to any program that connects somewhere.`;
     },
     whyItMatters: 'The node then cannot start.',
     fix: examined => {

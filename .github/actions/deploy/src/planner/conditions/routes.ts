@@ -30,11 +30,12 @@ export function routesTo(
 ): Route[][] {
   const callers = callersOn(cluster, from, source);
   if (callers.length === 0) return [];
-  const known = portsByTarget(cluster);
+
+  const cache = portsByTarget(cluster);
   return targets.map(to => {
     const key = `${to.address} ${callers}`;
-    const ports = known.get(key) ?? neededPorts(cluster, callers, listeningNodesOf(cluster, to));
-    known.set(key, ports);
+    const ports = cache.get(key) ?? neededPorts(cluster, callers, listeningNodesOf(cluster, to));
+    cache.set(key, ports);
     return ports.map(port => ({ ...port, fromAddress: from.address, toAddress: to.address }));
   });
 }
@@ -51,12 +52,14 @@ const FULLY_TRIED_PEERS = 50;
  */
 export function routesFrom({ desired, machines }: Fleet, from: CompiledHost, source: RouteSource): Route[] {
   const reached = desired.hosts.filter(host => !host.maintenance && machines.has(host.address));
-  const at = reached.findIndex(({ address }) => address === from.address);
-  if (at < 0) return [];
+  const ownIndex = reached.findIndex(({ address }) => address === from.address);
+  if (ownIndex < 0) return [];
+
   // Each machine begins with the one after it, so that every port is tried by somebody.
-  const following = [...reached.slice(at + 1), ...reached.slice(0, at)];
-  const [frontends, others] = [following.filter(({ fe }) => fe !== null), following.filter(({ fe }) => fe === null)];
-  return routesTo(desired, { from, source }, [...frontends, ...others]).flatMap((routes, nth) =>
-    nth < FULLY_TRIED_PEERS ? routes : routes.slice(0, 1),
+  const peers = [...reached.slice(ownIndex + 1), ...reached.slice(0, ownIndex)];
+  const frontendsFirst = [...peers.filter(({ fe }) => fe !== null), ...peers.filter(({ fe }) => fe === null)];
+
+  return routesTo(desired, { from, source }, frontendsFirst).flatMap((routes, index) =>
+    index < FULLY_TRIED_PEERS ? routes : routes.slice(0, 1),
   );
 }
