@@ -246,16 +246,16 @@ function requestOf(
   };
 }
 
-function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
-  if (wanted === '') return null;
+function serviceOf(requested: string, { hosts }: ClusterJson): ServiceName | null {
+  if (requested === '') return null;
 
   const names = [...new Set(hosts.flatMap(allServicesOf).map(service => service.name))];
-  const service = names.find(name => name === wanted);
+  const service = names.find(name => name === requested);
   if (service !== undefined) return service;
 
   throw new DeployError({
     code: 'E_UNKNOWN_SERVICE',
-    message: `No host in cluster.yaml has a service named ${JSON.stringify(wanted)}.`,
+    message: `No host in cluster.yaml has a service named ${JSON.stringify(requested)}.`,
     hint: `Choose among ${names.join(', ')}.`,
   });
 }

@@ -247,22 +247,22 @@ export class TestRowWriter {
     const written = this.#acknowledgedRows.inserts + this.#acknowledgedRows.loads;
 
     const deadlineMs = performance.now() + limitMs;
-    let found: number | null = written === 0 ? 0 : null;
-    while (found !== written && performance.now() < deadlineMs) {
-      found = (await this.#tryOnSession(sql => this.#countRows(sql))) ?? found;
-      if (found !== written) await sleep(STATEMENT_INTERVAL_MS, undefined, { ref: false });
+    let rowCount: number | null = written === 0 ? 0 : null;
+    while (rowCount !== written && performance.now() < deadlineMs) {
+      rowCount = (await this.#tryOnSession(sql => this.#countRows(sql))) ?? rowCount;
+      if (rowCount !== written) await sleep(STATEMENT_INTERVAL_MS, undefined, { ref: false });
     }
 
-    if (found === written)
+    if (rowCount === written)
       await this.#tryOnSession(sql => sendWriteCheckStatement(sql, { kind: 'dropRows' }, this.#options.user));
     this.#session.close();
-    return { written, lost: found === null ? null : written - found };
+    return { written, lost: rowCount === null ? null : written - rowCount };
   }
 
   async #countRows(sql: SqlConnection): Promise<number> {
-    let found = 0;
-    for (const kind of TEST_WRITE_METHODS) found += await countWrittenRows(sql, kind, this.#acknowledgedRows[kind]);
-    return found;
+    let rowCount = 0;
+    for (const kind of TEST_WRITE_METHODS) rowCount += await countWrittenRows(sql, kind, this.#acknowledgedRows[kind]);
+    return rowCount;
   }
 
   /** Runs `work` on the SQL session. If it fails, stores the error message in `failure` and returns null. */

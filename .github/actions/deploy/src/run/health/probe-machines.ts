@@ -129,15 +129,15 @@ export async function preflight(
   { waves }: Plan,
 ): Promise<{ readonly problems: readonly Problem[]; readonly notes: readonly string[] }> {
   const { cluster } = options.desired;
-  const wanted = probesForPreflightChecks(cluster, world, waves);
-  if (wanted.size === 0) return { problems: [], notes: [] };
+  const probesByAddress = probesForPreflightChecks(cluster, world, waves);
+  if (probesByAddress.size === 0) return { problems: [], notes: [] };
 
   const touched = new Set(waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
-  const hostsToOpen = cluster.hosts.filter(({ address }) => wanted.has(address) && touched.has(address));
+  const hostsToOpen = cluster.hosts.filter(({ address }) => probesByAddress.has(address) && touched.has(address));
   // While the machines are probed, also open the shell sessions that the deploy needs later. That changes nothing on
   // the machines, and saves a round trip.
   const [answers] = await Promise.all([
-    probeMachines(options, machines, wanted),
+    probeMachines(options, machines, probesByAddress),
     ...hostsToOpen.map(host => nullOnDeployError(machines.open(host))),
   ]);
 
@@ -155,24 +155,24 @@ export async function preflightWarnings(
   world: World,
   { waves }: Plan,
 ): Promise<readonly string[]> {
-  const wanted = [...probesForPreflightChecks(options.desired.cluster, world, waves)].map(
+  const localProbes = [...probesForPreflightChecks(options.desired.cluster, world, waves)].map(
     ([address, questions]) => [address, questions.filter(({ kind }) => kind === 'machine')] as const,
   );
-  const answers = await probeMachines(options, machines, new Map(wanted));
+  const answers = await probeMachines(options, machines, new Map(localProbes));
   return evaluatePreflight(options.desired, world, answers).warnings;
 }
 
 /**
- * Runs the probe script on each machine in `wanted`, and returns the answers by address. Machines that do not answer
+ * Runs the probe script on each machine in `probesByAddress`, and returns the answers by address. Machines that do not answer
  * are left out, because the report already names them.
  */
 async function probeMachines(
   { desired, secrets }: RunOptions,
   machines: ClusterMachines,
-  wanted: ReadonlyMap<string, readonly ProbeQuestion[]>,
+  probesByAddress: ReadonlyMap<string, readonly ProbeQuestion[]>,
 ): Promise<Map<string, ProbeAnswer>> {
   const requests = desired.cluster.hosts
-    .map(host => ({ host, questions: wanted.get(host.address) ?? [] }))
+    .map(host => ({ host, questions: probesByAddress.get(host.address) ?? [] }))
     .filter(({ questions }) => questions.length > 0);
   const probe = async (host: CompiledHost, questions: readonly ProbeQuestion[]) => {
     const { stdout } = await machines.connections.exec(host, probeCommand(questions, desired.cluster.timeouts));

@@ -3,14 +3,14 @@ import { DeployError } from '../../base/error.ts';
 import { requestIncludesHost } from '../../planner/world/cluster-view.ts';
 import type { RunOptions } from '../run-state.ts';
 
-/** Returns the hosts of cluster.yaml with the `wanted` addresses, or all for []. @throws DeployError E_UNKNOWN_HOST */
+/** Returns the hosts of cluster.yaml with the `requested` addresses, or all for []. @throws DeployError E_UNKNOWN_HOST */
 export function selectHostsByAddress(
   { hosts }: Pick<ClusterJson, 'hosts'>,
-  wanted: readonly string[],
+  requested: readonly string[],
 ): readonly CompiledHost[] {
   const addresses = hosts.map(({ address }) => address);
-  rejectUnknownAddresses(addresses, wanted, 'in cluster.yaml');
-  return wanted.length === 0 ? hosts : hosts.filter(({ address }) => wanted.includes(address));
+  rejectUnknownAddresses(addresses, requested, 'in cluster.yaml');
+  return requested.length === 0 ? hosts : hosts.filter(({ address }) => requested.includes(address));
 }
 
 /** Returns the declared hosts that the run was asked to cover. */
@@ -21,12 +21,12 @@ export const requestedHosts = ({
   desired.cluster.hosts.filter(({ address }) => requestIncludesHost(request, address));
 
 /**
- * Throws if a `wanted` address is not among the `known` ones.
+ * Throws if a `requested` address is not among the `known` ones.
  * @param where completes the message "… is not", such as `in cluster.yaml`
  * @throws DeployError E_UNKNOWN_HOST
  */
-export function rejectUnknownAddresses(known: readonly string[], wanted: readonly string[], where: string): void {
-  const unknown = wanted.filter(address => !known.includes(address));
+export function rejectUnknownAddresses(known: readonly string[], requested: readonly string[], where: string): void {
+  const unknown = requested.filter(address => !known.includes(address));
   if (unknown.length === 0) return;
 
   throw new DeployError({

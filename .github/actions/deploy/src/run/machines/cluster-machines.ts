@@ -192,13 +192,13 @@ export class ClusterMachines implements FleetOperations {
 
   async observe(
     lastWorld: World,
-    { machines: wanted, probedHosts: probedAddresses, replicas, poll }: ObservationScope,
+    { machines: selection, probedHosts: probedAddresses, replicas, poll }: ObservationScope,
   ): Promise<World> {
     await this.#sessions.reconnect([...this.#hosts.values()]);
     // The replicas come first: a node may die while a large catalog is read.
     const before = await this.withReplicas(lastWorld, replicas);
 
-    const chosenAddresses = wanted === 'all' ? this.connections.addresses : wanted;
+    const chosenAddresses = selection === 'all' ? this.connections.addresses : selection;
     const peers = this.#keepalivedPeersOf(chosenAddresses);
     const machines = [...new Set([...chosenAddresses, ...peers.map(({ address }) => address)])];
     const asksFor = (answer: 'rows' | 'settings') => poll?.includes(answer) ?? true;

@@ -74,18 +74,18 @@ export async function lockHosts(
   const frontends = feHostsOfLock(cluster, world, request);
   const lock = { feAddresses: frontends.map(({ address }) => address), needed: majority(frontends.length) };
   const isGone = (address: string) => request?.recovery?.lost.has(address) === true && !world.hosts[address]?.known;
-  const wanted = hostsToLock(cluster, world, touched).filter(({ host }) => !isGone(host.address));
+  const targets = hostsToLock(cluster, world, touched).filter(({ host }) => !isGone(host.address));
 
   const limitSeconds = cluster.timeouts.lock;
   const deadlineMs = performance.now() + limitSeconds * 1000;
   for (;;) {
-    const { lockedMachines, conflict } = await tryLocks(machines, wanted, lock);
+    const { lockedMachines, conflict } = await tryLocks(machines, targets, lock);
     if (conflict === null) {
       machines.holdCluster(lock);
       return lockedMachines;
     }
 
-    await Promise.all(wanted.map(({ host }) => machines.release(host.address)));
+    await Promise.all(targets.map(({ host }) => machines.release(host.address)));
     const holder = conflict.owner === null ? 'another run' : `${conflict.owner.run} (${conflict.owner.actor})`;
     onProgress({ host: conflict.host.address, service: null, activity: `waiting for the lock of ${holder}` });
     if (performance.now() >= deadlineMs || signal.aborted) throw lockedError(conflict, limitSeconds);
@@ -127,11 +127,11 @@ function hostsToLock(cluster: ClusterJson, world: World, touched: readonly strin
 /** Asks once for each lock. @throws DeployError of a machine whose lock the run cannot do without */
 async function tryLocks(
   machines: LockableMachines,
-  wanted: readonly WantedLock[],
+  targets: readonly WantedLock[],
   { feAddresses, needed }: ClusterLock,
 ): Promise<{ readonly lockedMachines: World['hosts']; readonly conflict: LockedByOtherRun | null }> {
   const lockedMachines: Record<string, KnownOrUnknown<ObservedMachine>> = {};
-  let spareCount = wanted.filter(({ host }) => feAddresses.includes(host.address)).length - needed;
+  let spareCount = targets.filter(({ host }) => feAddresses.includes(host.address)).length - needed;
 
   const tryLock = async ({ host, isRequired }: WantedLock): Promise<LockedByOtherRun | null> => {
     try {
@@ -148,12 +148,12 @@ async function tryLocks(
     return null;
   };
 
-  for (const wantedLock of wanted.slice(0, needed)) {
+  for (const wantedLock of targets.slice(0, needed)) {
     const conflict = await tryLock(wantedLock);
     if (conflict !== null) return { lockedMachines, conflict };
   }
 
-  const conflicts = await Promise.all(wanted.slice(needed).map(tryLock));
+  const conflicts = await Promise.all(targets.slice(needed).map(tryLock));
   return { lockedMachines, conflict: conflicts.find(conflict => conflict !== null) ?? null };
 }
 
