@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
 import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
 import {
@@ -184,13 +185,25 @@ describe('while an upgrade waits for the window', () => {
   const HOST = '10.0.0.2';
   const desired = three({}, NEWER);
   const allNodes = [...nodes('be', 1, 2, 3), ...nodes('fe', 1, 2, 3)];
-  const envOf = (tag: string): string =>
-    `FE_IMAGE=starrocks/fe-ubuntu:${tag}\nFE_DIGEST=fe-\nBE_IMAGE=starrocks/be-ubuntu:${tag}\nBE_DIGEST=be-0-\n`;
+  const envOf = (tag: string, storage = './data/be-0/storage'): string =>
+    [
+      `FE_IMAGE=starrocks/fe-ubuntu:${tag}`,
+      `FE_DIGEST=${three({}, { version: tag }).hosts[0]?.fe?.digest}`,
+      `BE_IMAGE=starrocks/be-ubuntu:${tag}`,
+      `BE_STORAGE_0=${storage}`,
+      'BE_DIGEST=be-0-',
+    ].join('\n');
+  const composeOf = (kind: 'fe' | 'be', ...volumes: unknown[]): string => {
+    const labels = { 'starrocks-ha.digest': kind === 'fe' ? 'fe-' : 'be-0-' };
+    const definition = { image: `starrocks/${kind}-ubuntu:3.3.18`, labels, volumes };
+    return JSON.stringify({ services: { [`starrocks-${kind}`]: definition } });
+  };
+  const STORAGE = { source: '/opt/starrocks-ha/data/be-0/storage', target: '/opt/starrocks/be/storage' };
   const OLD_FILES = { '.env': envOf('3.3.18') };
 
   /** The node has lost its container, and these files on its machine differ from the compiled ones. */
-  const withoutContainer = (service: string, texts: Record<string, string>): World =>
-    withMachine(stopped(becomes(desired, three()), HOST, service), HOST, machine => ({
+  const withoutContainer = (service: string, texts: Record<string, string>, world = becomes(desired, three())): World =>
+    withMachine(stopped(world, HOST, service), HOST, machine => ({
       ...machine,
       containers: machine.containers.filter(container => container.service !== service),
       file_hashes: { 'docker-compose.yml': 'old', ...machine.file_hashes },
@@ -213,10 +226,60 @@ describe('while an upgrade waits for the window', () => {
   });
 
   it('the old definition is found in the Compose file, if another service has brought the new .env', () => {
-    const compose = `services:\n  starrocks-be:\n    image: starrocks/be-ubuntu:3.3.18\n    labels: { starrocks-ha.digest: be-0- }\n`;
-    const world = withoutContainer('starrocks-be', { 'docker-compose.yml': compose });
+    const world = withoutContainer('starrocks-be', { 'docker-compose.yml': composeOf('be', STORAGE) });
 
     expect(releasesAfter(world)).toEqual(Array(6).fill('3.3.18'));
+  });
+
+  it('a BE gets its container back although the waiting commit gives it a further disk', () => {
+    const larger = cluster([{}, { disks: 2 }, {}], NEWER);
+    const texts = { ...OLD_FILES, 'docker-compose.yml': composeOf('be', `\${BE_STORAGE_0}:${STORAGE.target}`) };
+
+    const plan = makePlan(larger, withoutContainer('starrocks-be', texts, becomes(larger, three())), closed);
+
+    expect(stepsToApprove(plan).map(stepTitle)).toEqual([`add starrocks-be on ${HOST}`]);
+  });
+
+  it.each([
+    ['starrocks-be', 'add'],
+    ['starrocks-fe', 'start'],
+  ])('%s gets its container back although the deploy must skip another machine', (service, action) => {
+    const lost = withoutContainer(service, OLD_FILES);
+    const world = withMachine(stopped(lost, '10.0.0.3', 'starrocks-be'), '10.0.0.3', machine => ({
+      ...machine,
+      unmounted_folders: ['/opt/starrocks-ha'],
+    }));
+
+    const plan = makePlan(desired, world, closed);
+
+    expect([plan.problems, stepsOf(plan).map(stepTitle)]).toEqual([[], [`${action} ${service} on ${HOST}`]]);
+    expect(failuresAmongPostponedChanges(plan.postponed)).toMatchObject([{ code: 'E_NOT_MOUNTED', host: '10.0.0.3' }]);
+  });
+
+  describe('and no leader answers', () => {
+    /** All FEs are down, and one has lost its container. The BEs work. */
+    function withoutLeader(declared: ClusterJson, was: ClusterJson): World {
+      const lost = withoutContainer('starrocks-fe', { '.env': envOf(was.version) }, becomes(declared, was));
+      const addresses = was.hosts.flatMap(({ address, fe }) => (fe === null ? [] : address));
+      const world = addresses.reduce((before, address) => stopped(before, address, 'starrocks-fe'), lost);
+      return { ...world, cluster: unknownWithReason('no FE answers') };
+    }
+
+    const oneFrontend = (policy: Partial<ClusterJson> = {}) =>
+      cluster([{ fe: null }, {}, { fe: null }], { master_host: HOST, allow_outage: true, ...policy });
+
+    it.each([
+      ['an upgrade', 'the only FE', oneFrontend(NEWER), oneFrontend()],
+      ['a rollback', 'the only FE', oneFrontend(), oneFrontend(NEWER)],
+      ['a rollback', 'one of three FEs', three(), three({}, NEWER)],
+    ])('%s does not begin when %s gets its container back', (_change, _frontend, declared, was) => {
+      const frontendHosts = was.hosts.filter(({ fe }) => fe !== null);
+
+      const { does, waiting } = atNoon(declared, withoutLeader(declared, was));
+
+      expect(does.toSorted()).toEqual(frontendHosts.map(({ address }) => `start starrocks-fe on ${address}`));
+      expect(waiting).toHaveLength(3 + frontendHosts.length);
+    });
   });
 
   it.each([
@@ -226,6 +289,20 @@ describe('while an upgrade waits for the window', () => {
     [
       'has a Compose file without the node',
       withoutContainer('starrocks-be', { ...OLD_FILES, 'docker-compose.yml': '' }),
+    ],
+    [
+      'has the tablets in another folder than its files name',
+      withoutContainer('starrocks-be', { '.env': envOf('3.3.18', '/old-disk/be') }),
+    ],
+    [
+      'has the metadata in another folder than its files name',
+      withoutContainer('starrocks-fe', { 'docker-compose.yml': composeOf('fe', '/old-disk:/opt/starrocks/fe/meta') }),
+    ],
+    [
+      'has files with a disk that cluster.yaml no longer names',
+      withoutContainer('starrocks-be', {
+        'docker-compose.yml': composeOf('be', STORAGE, '/old-disk:/opt/starrocks/be/storage-1'),
+      }),
     ],
     [
       'has lost the metadata too',

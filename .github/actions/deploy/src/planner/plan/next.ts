@@ -89,7 +89,11 @@ import {
 import { refusalsOfRun } from '../rules/refusals.ts';
 import { endImageGuardRule, guardImagesRule } from '../rules/releases/image-guard.ts';
 import { withCheckedImages } from '../rules/releases/image-refusals.ts';
-import { postponeNewContainersRule, recreateLostContainersRule } from '../rules/releases/lost-containers.ts';
+import {
+  postponeNewContainersRule,
+  recreateLostContainersRule,
+  recreateLostFollowersRule,
+} from '../rules/releases/lost-containers.ts';
 import { stopReadingNewerJournalRule } from '../rules/releases/newer-journal.ts';
 import { saveNewestReleaseRule } from '../rules/releases/newest-release.ts';
 import { patchStuckFollowersRule } from '../rules/releases/patch-without-leader.ts';
@@ -184,6 +188,7 @@ function startSoundNodesRule(view: ClusterView): PlannerDecision | null {
   const hasStartedNodes = Object.keys(view.progress.started_nodes).length > 0;
   const rulesWithoutLeader = [
     refuseIfMetadataMajorityLostRule,
+    recreateLostFollowersRule,
     patchStuckFollowersRule,
     coldStartFollowersRule,
     changeReleaseOfCrashingFollowerRule,
@@ -192,6 +197,7 @@ function startSoundNodesRule(view: ClusterView): PlannerDecision | null {
   const rulesWithLeader = [
     moveAsideUnusableMetadataRule,
     moveAsideDroppedFeMetadataRule,
+    recreateLostContainersRule,
     startFrontendsThatAreDownRule,
     startBackendsThatAreDownRule,
     startNodesOfOtherReleaseRule,
@@ -221,6 +227,7 @@ const GET_A_LEADER: readonly Rule[] = [
   bootstrapNewClusterRule,
   refuseIfMetadataMajorityLostRule,
   upgradeStrandedFollowersRule,
+  recreateLostFollowersRule,
   patchStuckFollowersRule,
   coldStartFollowersRule,
   changeReleaseOfCrashingFollowerRule,

@@ -131,7 +131,10 @@ type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly isStuckWaiting: 
 
 /** Whether the plan only starts nodes, and is then refused for other nodes or machines. */
 function startsSoundNodes({ waves, problems }: SimulatedRun): boolean {
-  const actions = waves.flatMap(wave => wave.steps.map(step => step.action));
+  // A BE that gets its lost container back only starts too, although its step is approved as an addition.
+  const actions = waves
+    .flatMap(wave => wave.steps)
+    .map(({ action, operations }) => (operations.some(({ kind }) => kind === 'recreate') ? 'start' : action));
   return (
     actions.includes('start') &&
     actions.every(action => ['prepare', 'aside', 'start'].includes(action) || LOAD_ACTIONS.has(action)) &&

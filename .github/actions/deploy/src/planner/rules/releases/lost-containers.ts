@@ -10,11 +10,14 @@ import {
   isSelectedAndReachable,
 } from '../../world/cluster-view.ts';
 import { earlierDefinitionOf, type InstalledDefinition } from '../../world/machines/installed-definition.ts';
+import { formerAddress } from '../../world/machines/moved-machines.ts';
 import { isDown } from '../../world/nodes/node-state.ts';
+import { dataFoldersOf } from '../../world/nodes/placement.ts';
+import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem } from '../../world/refusal.ts';
 import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
-import { asFailingPostponedChange, type PostponedChange, type Step } from '../../world/step.ts';
-import { IGNORE_WINDOW, mustReleaseChangeWait } from '../restarts/restart-window.ts';
+import { asFailingPostponedChange, type PlannerDecision, type PostponedChange, type Step } from '../../world/step.ts';
+import { IGNORE_WINDOW, willReleaseChangeWait } from '../restarts/restart-window.ts';
 import { postponeChanges, type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { nodeStep, pullImageOperation } from '../step-builders.ts';
 import { pendingVersionChange } from './release-turns.ts';
@@ -28,7 +31,7 @@ type Node = FeNode | BeNode;
 
 /** Returns the release that all nodes run until the window opens; null unless a release change waits for that. */
 const releaseUntilWindow = (view: ClusterView): string | null =>
-  mustReleaseChangeWait(view) ? (pendingVersionChange(view)?.fromRelease ?? null) : null;
+  willReleaseChangeWait(view) ? (pendingVersionChange(view)?.fromRelease ?? null) : null;
 
 const nodesWithoutContainer = (view: ClusterView): Node[] =>
   [...view.frontends, ...view.backends].filter(
@@ -36,21 +39,46 @@ const nodesWithoutContainer = (view: ClusterView): Node[] =>
   );
 
 /** Creates and starts the lost containers of members as they were, while a release change waits for the window. */
-export const recreateLostContainersRule: Rule = view => {
+export const recreateLostContainersRule: Rule = view => recreateContainers(view, () => true);
+
+/**
+ * Does the same for the followers while no leader answers. The later rules would give them the declared release, and the
+ * release change would then go on to restart the nodes that work.
+ */
+export const recreateLostFollowersRule: Rule = view => {
+  if (view.rows !== null) return null;
+
+  return recreateContainers(view, node => isFrontend(node) && votesByMetadata(node) && formerAddress(node) === null);
+};
+
+function recreateContainers(view: ClusterView, isDue: (node: Node) => boolean): PlannerDecision | null {
   const release = releaseUntilWindow(view);
   if (release === null) return null;
 
-  const steps = nodesWithoutContainer(view).flatMap(node => {
-    const definition = canStartAsBefore(view, node) ? earlierDefinitionOf(node) : null;
-    const hasRunningRelease = definition !== null && releaseClaimedByTag(definition.image) === release;
-    return hasRunningRelease ? recreateStep(node, definition, release) : [];
-  });
+  const steps = nodesWithoutContainer(view)
+    .filter(isDue)
+    .flatMap(node => {
+      const definition = canStartAsBefore(view, node) ? earlierDefinitionOf(node) : null;
+      if (definition === null || !mountsOnlyDeclaredData(node, definition)) return [];
+
+      const hasRunningRelease = releaseClaimedByTag(definition.image) === release;
+      return hasRunningRelease ? recreateStep(node, definition, release) : [];
+    });
   return runStepsDecisionOrNull('create lost containers again', steps);
-};
+}
+
+/**
+ * Without a container, a run looks for data only in the folders of cluster.yaml. Any other folder may be empty or outdated
+ * by now, because a person has moved the data.
+ */
+const mountsOnlyDeclaredData = (node: Node, { dataMounts }: InstalledDefinition): boolean =>
+  dataMounts.every(({ source, target }) =>
+    dataFoldersOf(node.service).some(folder => folder.container === target && folder.host === source),
+  );
 
 /** Whether the node is a member that lacks nothing but its container. */
 function canStartAsBefore(view: ClusterView, node: Node): boolean {
-  if (node.row === null) return false;
+  if (view.rows !== null && node.row === null) return false;
   if (!isFrontend(node)) return isComputeNode(node) || node.state.data === 'current';
 
   return node.state.data === 'current' && !frontendRoleDiffers(node) && findStrandedFrontend(view, node) === null;
@@ -85,7 +113,7 @@ function impossibleRepair({ desired }: ClusterView, node: Node, release: string)
     way`To change the release now, run ${IGNORE_WINDOW}.`,
   );
   const detail = [
-    `A repair with ${release} needs the node's data, and its earlier Compose file with an image tag of ${release}.`,
+    `A repair with ${release} needs the node's data, and its earlier Compose file with the same data folders and an image tag of ${release}.`,
   ];
   return asFailingPostponedChange({ ...startProblem(node, 'E_NO_CONTAINER', message, advice), detail });
 }

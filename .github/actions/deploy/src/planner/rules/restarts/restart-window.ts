@@ -34,9 +34,13 @@ const hasReleaseChangeBegun = memoize(({ desired, frontends, backends }: Cluster
   return new Set(releases).size > 1;
 });
 
+/** Like `mustReleaseChangeWait`, but also true of a cluster that must first get a leader back. */
+export const willReleaseChangeWait = (view: ClusterView): boolean =>
+  view.request.isWindowClosed === true && !hasReleaseChangeBegun(view);
+
 /** A release change waits as a whole until its first node has changed. Then it goes on, forward or back. */
 export const mustReleaseChangeWait = (view: ClusterView): boolean =>
-  isWindowClosed(view) && !hasReleaseChangeBegun(view);
+  isWindowClosed(view) && willReleaseChangeWait(view);
 
 /** Whether a deploy must leave this node running for now. */
 export function waitsForWindow(view: ClusterView, node: FeNode | BeNode): boolean {
