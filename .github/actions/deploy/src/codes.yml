@@ -478,7 +478,7 @@ runs:
       means: "A setting could not be applied to a running node."
       do: "Deploy again, which restarts that node."
     E_SECRET_OUTDATED:
-      means: "The run has a secret that an earlier run has replaced. New properties of `shared_data` then wait too."
+      means: "The run has a secret that an earlier run has replaced. The cluster keeps its newer secrets, and new properties of `shared_data` wait."
       do: "Give the run the current secrets, or [go back on purpose](settings.md#change-a-secret)."
     E_SETTING_DRIFT:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
