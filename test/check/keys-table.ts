@@ -54,6 +54,7 @@ const SEE_BELOW = 'see below';
  */
 const EXPLAINED_IN: Readonly<Record<string, string>> = {
   'starrocks.user': '[deploy user](passwords.md#a-deploy-user)',
+  'starrocks.password': '[passwords](passwords.md#give-root-a-password)',
   master_host: '[bootstrap](cluster-yaml.md#the-bootstrap-fe)',
   hosts: '[hosts](cluster-yaml.md#hosts-that-differ)',
   defaults: '[hosts](cluster-yaml.md#hosts-that-differ)',
@@ -77,11 +78,14 @@ const EXPLAINED_IN: Readonly<Record<string, string>> = {
   shared_data: '[object storage](object-storage.md)',
   'shared_data.location': '[object storage](object-storage.md)',
   'shared_data.secrets': '[bucket keys](object-storage.md#bucket-keys)',
+  'backup.databases': '[retention](backup.md#how-many-backups-stay-retention)',
   'backup.scratch_tables': '[dbt](backup.md#backups-beside-dbt-and-other-jobs)',
   'backup.every': '[alerts](backup.md#alerts)',
   'backup.prove': '[alerts](backup.md#alerts)',
   'backup.keep': '[retention](backup.md#how-many-backups-stay-retention)',
+  'monitoring.alertmanager_files': '[alerts](monitoring.md#send-alerts)',
   clients: '[clients](clients.md)',
+  'clients.hosts': '[clients](clients.md)',
   'clients.address': '[virtual IP](virtual-ip.md)',
 };
 
@@ -118,7 +122,7 @@ function rows(owner: SchemaNode, prefix: string): Row[] {
 const all = rows(schema, '');
 const keys = new Set(all.map(row => row.key));
 
-/** Is this key described already, under `hosts[]`? It means the same in `defaults`, in `instances`, and under `cn`. */
+/** Is this key described already, under `hosts[]`? It means the same in `defaults`, in `instances`, and under `cn` and `bastion`. */
 const isRepeated = (key: string): boolean =>
   [
     key.replace(/^defaults\./, 'hosts[].'),
@@ -126,6 +130,7 @@ const isRepeated = (key: string): boolean =>
     key.replace('.be.instances[]', ''),
     key.replace('.cn.', '.'),
     key.replace('.cn.', '.be.'),
+    key.replace('.bastion.', '.'),
   ].some(other => other !== key && keys.has(other));
 
 const isOnlyOfHost = (key: string): boolean =>
@@ -166,7 +171,11 @@ const PAGES: readonly KeyPage[] = [
     title: 'Per-host keys',
     chapters: [
       { heading: 'Machine', keys: /^hosts\[\]\.(address|maintenance|disks_lost|labels)\b/ },
-      { heading: 'SSH', keys: /^hosts\[\]\.ssh\b/ },
+      {
+        heading: 'SSH',
+        keys: /^hosts\[\]\.ssh\b/,
+        note: `\`ssh.bastion\` also takes ${repeatedBelow('hosts[].ssh.bastion')}, which mean the same as for the machine.`,
+      },
       { heading: 'Folders', keys: /^hosts\[\]\.(deploy_dir|folders|root_disk)\b/ },
       { heading: 'Ports', keys: /^(hosts\[\]|defaults)\.ports\b/ },
     ],

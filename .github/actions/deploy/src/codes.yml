@@ -91,7 +91,7 @@ plan:
       do: "Log in as root, or set `ssh.sudo`."
     E_RECOVER:
       means: "`recover` is unsafe now: the cluster has a leader, enough followers for a quorum can start, or data that may be newer cannot be read."
-      do: "See [disaster recovery](disaster-recovery.md#refusals)."
+      do: "Follow the hint. For example, a silent machine may be missing from [`--lost`](disaster-recovery.md)."
     E_RECOVERING:
       means: "A recovery is unfinished, so the cluster accepts no writes."
       do: "Run `starrocks-ha recover` again."
@@ -140,6 +140,7 @@ plan:
     E_VERSION_IMAGE:
       means: "An image in `images` brings another release than `starrocks.version`, or does not tell which."
       do: "Write the same release in both places. See [own images](containers.md#your-own-images)."
+      also: W_IMAGE_VERSION
     E_VERSION_MIXED:
       means: "The nodes run several releases, and `cluster.yaml` asks for yet another."
       do: "Set `starrocks.version` to one of the running releases, and deploy that first."
@@ -187,17 +188,15 @@ machines:
       means: "There is no room for the metadata copy that an upgrade or rollback needs."
       do: "Free some space, such as old `meta.copy-…` folders."
     E_DOCKER:
-      means: "Docker or Compose is missing, too old, or of a kind that cannot run the cluster."
-      do: "See [the requirements](requirements.md)."
+      means: "Docker or Compose is missing, too old, or cannot be used for the cluster."
+      do: "Run `starrocks-ha doctor`, and see [the requirements](requirements.md)."
+      also: D_DOCKER
     E_DOCKER_DOWN:
       means: "Docker is not running."
       do: "Run `systemctl start docker` there."
     E_DOCKER_MISSING:
       means: "Docker is not installed."
       do: "Run `starrocks-ha doctor --fix`."
-    E_DOCKER_PERMISSION:
-      means: "The SSH user may not use Docker."
-      do: "Log in as root, or set `ssh.sudo`."
     E_FE_PORT_TAKEN:
       means: "A new machine uses an FE port for something else, and all FEs must have the same ports."
       do: "Stop that program, or write `fe: none` at that host."
@@ -232,8 +231,9 @@ machines:
       means: "No disk is mounted at a new folder."
       do: "Mount the disk, or see [new folders](disks.md#new-folders)."
     E_NOT_ROOT:
-      means: "The SSH user is not root."
+      means: "The SSH user is not root, or may not use Docker."
       do: "Log in as root, or set [`ssh.sudo`](keys-hosts.md#ssh)."
+      also: E_DOCKER_PERMISSION
     E_NO_AVX2:
       means: "The processor has no AVX2, which a BE needs."
       do: "Give the virtual machine the processor type \"host\", or move the BE."
@@ -242,8 +242,9 @@ machines:
       means: "`starrocks-ha ports` found no free port."
       do: "Choose the ports yourself."
     E_OBSERVE:
-      means: "The commands that inspect the machine returned unexpected output."
-      do: "Check that the SSH user's shell starts, and [the requirements](requirements.md)."
+      means: "The commands that inspect the machine returned unexpected or incomplete output."
+      do: "Check that the SSH user's shell starts and does not exit early, and [the requirements](requirements.md)."
+      also: E_PROBE
     E_OPERATION:
       means: "An operation on a machine has failed."
       do: "Fix the error that the message quotes."
@@ -259,9 +260,6 @@ machines:
       means: "Another program holds a port that a service needs."
       do: "Stop that program, or [choose another port](cluster-yaml.md#ports)."
       also: D_PORT_TAKEN
-    E_PROBE:
-      means: "A machine's answer to `doctor` or `diagnose` is incomplete."
-      do: "If that repeats, check whether the login shell exits early."
     E_PULL_LIMIT:
       means: "The registry allows no more pulls for now."
       do: "Use [a login, a mirror or `over_ssh`](containers.md)."
@@ -293,8 +291,9 @@ connections:
   about: "The program cannot reach a machine or StarRocks, or cannot log in."
   codes:
     E_AUTH:
-      means: "The SSH server refuses the key or the account, or wants a second factor."
+      means: "The SSH server refuses the key or the account, wants a second factor, or runs no command after the login."
       do: "Follow the hint. For a refused key, put it into `authorized_keys`, or correct `ssh.user`."
+      also: D_LOGIN
     E_CONNECTION_LOST:
       means: "An SSH connection broke. The machine finishes the step that it began."
       do: "If all connections broke, check your own network. Deploy again."
@@ -342,8 +341,9 @@ connections:
       means: "StarRocks needs a password, and `cluster.yaml` or the environment has none."
       do: "Set `starrocks.password` and `STARROCKS_PASSWORD`."
     E_PASSWORD_WRONG:
-      means: "StarRocks has a different password from the one that this run was given."
-      do: "Put the current password into the environment variable, and into the secret on GitHub."
+      means: "StarRocks refuses the user or the password that this run was given."
+      do: "Check the user. Put the current password into `STARROCKS_PASSWORD`, also on GitHub."
+      also: E_SQL_LOGIN
     E_PORT_CLOSED:
       means: "Nothing listens on a port that the run connects to."
       do: "Start the server there, or correct the port in `cluster.yaml`."
@@ -359,9 +359,6 @@ connections:
     E_SQL_CONFLICT:
       means: "StarRocks has another node under that name than the plan expects. Nothing was dropped."
       do: "Check `SHOW FRONTENDS` and `SHOW BACKENDS`, and plan again."
-    E_SQL_LOGIN:
-      means: "StarRocks refused the login."
-      do: "Check the user and `STARROCKS_PASSWORD`."
     E_SQL_NOT_DONE:
       means: "StarRocks accepted a statement, but does not show its effect."
       do: "Check whether two clusters answer at these addresses, or an FE lags."
@@ -385,7 +382,8 @@ connections:
       do: "Allow `curve25519-sha256` and the type of the known host key in `sshd_config`."
     E_SSH_CHANNEL:
       means: "The SSH server accepts the login, but runs no command or forwards no port."
-      do: "Check `AllowTcpForwarding`, `DisableForwarding`, `MaxSessions` and `ForceCommand` in `sshd_config`."
+      do: "In `sshd_config`, set `AllowTcpForwarding local` and `DisableForwarding no`, and check `MaxSessions` and `ForceCommand`. Check the key for `restrict`."
+      also: D_NO_FORWARDING
     E_SSH_OUTPUT:
       means: "A machine sent more output than a run accepts."
       do: "Check what the SSH user's login shell prints."
@@ -506,9 +504,6 @@ repository:
     E_BASE:
       means: "The commit to compare with is not in this clone."
       do: "Check out the whole history (`fetch-depth: 0`), and give the full commit id."
-    E_CLUSTER_FILE:
-      means: "`init`, `migrate` or `update` found errors in `cluster.yaml`."
-      do: "Fix the errors, and run the command again. After `update`, run `starrocks-ha compile`."
     E_CLUSTER_FOLDER:
       means: "A folder in `clusters/` has an invalid name."
       do: "Use at most 40 lower-case letters, digits and hyphens. Begin with a letter, and do not end with `approval`."
@@ -541,7 +536,8 @@ repository:
       do: "See the [inputs](action.md), or `--help`."
     E_INVALID_CLUSTER:
       means: "`cluster.yaml` does not compile."
-      do: "`starrocks-ha compile` shows every problem."
+      do: "Fix the errors that `starrocks-ha compile` shows, and run the command again. After `update`, compile instead."
+      also: E_CLUSTER_FILE
     E_IN_THE_WAY:
       means: "`init` would overwrite files. Nothing was written."
       do: "Choose an empty folder. For a newer version, run `starrocks-ha update`."
@@ -676,8 +672,9 @@ cluster-yaml:
       means: "The file is empty."
       do: "Begin with [an example](cluster-yaml.md)."
     E_FILE_ENCODING:
-      means: "The file is not UTF-8."
+      means: "The file is not UTF-8. UTF-16 compiles, but git cannot show its changes."
       do: "Save it as UTF-8."
+      also: W_FILE_ENCODING
     E_FILE_PASTED:
       means: "The text comes from another program, such as a prompt or an inventory."
       do: "Delete it, or [import](import.md) that file."
@@ -709,8 +706,9 @@ cluster-yaml:
       means: "A host runs nothing."
       do: "Give it a service, or delete it."
     E_PASSWORD:
-      means: "A password appears where a variable name belongs."
-      do: "Write the name, and change the password if it was in git."
+      means: "A password appears, or seems to appear, where a variable name belongs."
+      do: "Write the name, and change the password if it was in git. A name that ends in `_PASSWORD` gets no warning."
+      also: W_PASSWORD_NAME
     E_PORT_COLLISION:
       means: "Two services of a machine have the same port."
       do: "Change one of them."
@@ -724,8 +722,9 @@ cluster-yaml:
       means: "A number is too small or too large."
       do: "Stay within the limits that the message names."
     E_REPLICATION:
-      means: "`default_replication_num` is higher than the number of BEs."
+      means: "`default_replication_num` is higher than the number of BEs, or of their machines. Each replica needs its own machine."
       do: "Lower it, or add hosts."
+      also: W_REPLICATION_HOSTS
     E_SHARED_DATA:
       means: "The setting or release does not fit a cluster on object storage."
       do: "See [object storage](object-storage.md)."
@@ -780,7 +779,7 @@ cluster-yaml:
 
 warnings:
   title: Warnings about cluster.yaml
-  about: "The file compiles, but may not do what you mean. Some warnings share a row with [an error](codes-cluster-yaml.md)."
+  about: "The file compiles, but may not do what you mean. Some warnings share a row with [an error](codes.md)."
   codes:
     N_PORT_MOVED:
       means: "A service got another port, because the default is taken on its machine."
@@ -794,9 +793,6 @@ warnings:
     W_CONF_KEY:
       means: "This StarRocks release does not know or ignores a conf line."
       do: "Correct its name, or delete it."
-    W_FILE_ENCODING:
-      means: "The file is UTF-16, so git cannot show its changes."
-      do: "Save it as UTF-8."
     W_FILE_UNUSED:
       means: "A jar has a relative name, so it lands beside the conf file, where StarRocks loads no jar."
       do: "Put it [on the class path](catalogs.md#a-jar-on-the-class-path), or at the path of a `driver_url`."
@@ -812,9 +808,6 @@ warnings:
     W_IMAGE_SERVICE:
       means: "The image looks like that of another service, such as a BE image for the FEs."
       do: "Correct the image name. If the image contains both services, ignore the warning."
-    W_IMAGE_VERSION:
-      means: "An image tag differs from `starrocks.version`."
-      do: "Write the same release in both places."
     W_JAVA_OPTION:
       means: "The Java of this release may not know a JVM option."
       do: "Correct or delete it."
@@ -824,9 +817,6 @@ warnings:
     W_MEMORY_SHARED:
       means: "The BEs leave too little memory for the FE on the same machine."
       do: "Leave `mem_limit` out, or set `resources.memory`."
-    W_PASSWORD_NAME:
-      means: "A variable name may be the password itself."
-      do: "If you wrote the password, move it into an environment variable, and change it. Otherwise end the variable's name with `_PASSWORD`."
     W_PORTS:
       means: "`ports` has no effect at a host without a BE."
       do: "Delete it, or move it to `cn.ports`."
@@ -836,9 +826,6 @@ warnings:
     W_RENAMED_KEY:
       means: "The key has a new name."
       do: "Write the new one."
-    W_REPLICATION_HOSTS:
-      means: "There are more replicas than machines with a BE, and each replica needs its own machine."
-      do: "Lower `default_replication_num`, or add hosts."
     W_SHARED_DATA:
       means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty. Or the endpoint has no scheme, which means plain HTTP."
       do: "Write `cn: none`, or `cn: true` to keep the compute node. Begin the endpoint with `https://` or `http://`. Simplify the path only before the first deploy: a running cluster must keep its location."
@@ -870,17 +857,15 @@ diagnoses:
       means: "The bastion or proxy cannot be used."
       do: "Fix the route to it, or correct `ssh.bastion` or `~/.ssh/config`."
     D_CLUSTER_ID:
-      means: "The node's data belongs to another cluster."
+      means: "The node's data has the id or the token of another cluster."
       do: "If nobody needs that data, move aside what `diagnose` names."
+      also: D_TOKEN
     D_CONF:
       means: "The node does not understand a line of its conf."
       do: "Correct `fe_conf` or `be_conf`. If its container was adopted, deploy: that replaces it."
     D_CRASHES:
       means: "The process exits again and again."
       do: "Read `starrocks-ha logs` from the end."
-    D_DOCKER:
-      means: "Docker cannot be used."
-      do: "Run `starrocks-ha doctor`."
     D_DROPPED:
       means: "The FE was dropped, and still has its old metadata."
       do: "Run a deploy, which makes the FE rejoin."
@@ -891,8 +876,9 @@ diagnoses:
       means: "The FE runs, but answers with an error."
       do: "Look for that error in its log."
     D_FE_NOT_READY:
-      means: "The BE waits for an FE, and none answers."
+      means: "The node waits for an FE, and none that it knows is ready."
       do: "Start the FEs first."
+      also: D_LEADER_NOT_UP
     D_FE_PORTS_DIFFER:
       means: "The FEs have different ports."
       do: "Stop the FE with the other port, `drop` it, and deploy."
@@ -911,15 +897,9 @@ diagnoses:
     D_JVM:
       means: "The JVM refuses its options, or its heap is too small."
       do: "Correct `fe_java_options`, or raise `fe_heap`."
-    D_LEADER_NOT_UP:
-      means: "None of the FEs that the node knows is ready."
-      do: "Start one of them."
     D_LEADER_UNREACHABLE:
       means: "The node tries to join through an FE that is down."
       do: "Start that FE."
-    D_LOGIN:
-      means: "The machine refuses the login, or runs no command after it."
-      do: "Fix what the diagnosis quotes, or correct `ssh.user`."
     D_LOST_LEADERSHIP:
       means: "The FE lost the leadership, so it exits and restarts."
       do: "Wait a minute. If it repeats, look for a slow metadata disk, JVM pauses or a bad network."
@@ -950,9 +930,6 @@ diagnoses:
     D_NOT_STARTED:
       means: "Docker could not start the container."
       do: "Fix the error that Docker reports, and deploy."
-    D_NO_FORWARDING:
-      means: "The SSH server forwards no ports."
-      do: "Set `AllowTcpForwarding local` and `DisableForwarding no` in `sshd_config`. Check the key for `restrict`."
     D_NO_ROUTE:
       means: "The node answers, but the leader cannot reach it."
       do: "Run `starrocks-ha doctor`."
@@ -1007,9 +984,6 @@ diagnoses:
     D_THREADS:
       means: "The kernel refuses the node another thread."
       do: "Raise `ulimits.nproc`, or the machine's thread limit."
-    D_TOKEN:
-      means: "The node's metadata or storage has the token of another cluster."
-      do: "If nobody needs that data, move aside what `diagnose` names."
     D_UNKNOWN:
       means: "No known cause matches."
       do: "Read `starrocks-ha logs` from the end."

@@ -15,8 +15,7 @@ export const BACKUP_COMMAND = defineClusterCommand('backup', {
   onlyReads: ({ list }) => list === true,
   npmScriptDocs: [
     {
-      description:
-        '[copies all data into a bucket](backup.md), with users, grants and views, and tests a restore every week; `--list` shows the backups',
+      description: '[copies all data into a bucket](backup.md), and lists and tests the backups',
     },
   ],
   declareOptions: command =>

@@ -18,8 +18,7 @@ export const HISTORY_COMMAND: CommandDefinition = {
   onlyReads: () => true,
   npmScriptDocs: [
     {
-      description:
-        'shows [who has changed what](history.md), and also crashes, reboots and manual edits; `--since 2d` chooses the time',
+      description: 'shows [who has changed what](history.md), and also crashes, reboots and manual edits',
     },
   ],
   clusterSelection: 'each',

@@ -265,7 +265,7 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
   npmScriptDocs: [
     {
       description:
-        'shows the last lines of all logs; `--follow` prints new ones until Ctrl-C, `--grep TEXT` searches them, and `--since 1d --out FOLDER` [collects the files for support](troubleshooting.md#collect-files-for-support)',
+        '[shows, follows and searches](troubleshooting.md#where-the-logs-are) the logs of all nodes, or [collects them for support](troubleshooting.md#collect-files-for-support)',
     },
   ],
   declareOptions: command =>
