@@ -16,11 +16,11 @@ describeInLab('nodes with secrets lose their containers while an upgrade waits f
   let cluster: LabCluster;
   let second: LabHost;
 
-  const declare = (version: string): void =>
+  const declare = (version: string, secrets: object = SECRETS): void =>
     cluster.declare({
       version,
       host: (_, index) => (index === 0 ? {} : { fe: 'observer' }),
-      defaults: { fe_secrets: SECRETS, be_secrets: SECRETS },
+      defaults: { fe_secrets: secrets, be_secrets: secrets },
       more: { allow_outage: true, restart_window: 'never' },
     });
 
@@ -78,6 +78,12 @@ describeInLab('nodes with secrets lose their containers while an upgrade waits f
 
   it('a deploy starts the containers that a killed run has only created', async () => {
     await loseNodes(`docker rm -f ${NODES.join(' ')} && cd ${second.deployDir} && docker compose up --no-start`);
+    await expectRepair();
+  });
+
+  it('they keep a secret that the waiting commit removes', async () => {
+    declare(newer, { LAKE_KEY: SECRETS.LAKE_KEY });
+    await loseNodes(`docker rm -f ${NODES.join(' ')}`);
     await expectRepair();
   });
 });

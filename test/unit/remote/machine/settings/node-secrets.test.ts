@@ -33,6 +33,14 @@ it('a new value is named, and no file keeps an earlier one', () => {
   expect([...files.values()].flatMap(file => [...file]).join()).not.toMatch(/first|second/);
 });
 
+it('a container of an earlier definition gets new values, and keeps a secret that is no longer declared', () => {
+  const secrets = new NodeSecrets(hostsWith('LDAP'), { LDAP: 'third' }, 'keep newer');
+  secrets.addFiles(new Map([[A, new Map([...(files.get(A) ?? []), ['DROPPED', 'kept']])]]));
+
+  expect(Object.fromEntries(secrets.fileForEarlierDefinition(A))).toMatchObject({ PWD: 'third', DROPPED: 'kept' });
+  expect(secrets.fileFor(A).has('DROPPED')).toBe(false);
+});
+
 it('a replaced value does not come back, also after a further change', () => {
   start([A, B], 'third');
   for (const old of ['first', 'second']) expect(start([A, B], old)).toEqual({ ...NOTHING, outdated: ['LDAP'] });

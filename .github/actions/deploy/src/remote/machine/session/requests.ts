@@ -313,8 +313,9 @@ async function payloadFor(
     case 'pull':
       return dockerLoginConfig(operation.image, context);
     case 'activate':
+      return secretLines(secretValuesOf(operation.service, host, context));
     case 'restart':
-      return secretLines(operation.service, host, context);
+      return secretLines(secretValuesAtRestart(operation, host, context));
     case 'writeLoads':
       return Buffer.from(`${loadRecordText(operation.record)}\n`);
     default:
@@ -325,9 +326,21 @@ async function payloadFor(
 /**
  * Returns the secrets of a service as lines NAME=value. They are sent on standard input, never as command arguments.
  */
-function secretLines(name: ServiceName, host: CompiledHost, context: SessionRequestContext): Buffer {
-  const lines = [...secretValuesOf(name, host, context)].map(([variable, value]) => `${variable}=${value}\n`);
+function secretLines(secrets: SecretsFile): Buffer {
+  const lines = [...secrets].map(([variable, value]) => `${variable}=${value}\n`);
   return Buffer.from(lines.join(''));
+}
+
+/** A restart keeps the definition of the container, which may need a secret that cluster.yaml no longer names. */
+function secretValuesAtRestart(
+  { service, expected_digest }: Extract<SessionOperation, { readonly kind: 'restart' }>,
+  host: CompiledHost,
+  context: SessionRequestContext,
+): SecretsFile {
+  const hasDeclaredDefinition = nodeServiceNamed(host, service)?.digest === expected_digest;
+  if (hasDeclaredDefinition || context.nodeSecrets === undefined) return secretValuesOf(service, host, context);
+
+  return context.nodeSecrets.fileForEarlierDefinition(nodeKey(host.address, service));
 }
 
 /** Returns the secrets of a service by the name of their variable in its container. */

@@ -119,6 +119,11 @@ export class NodeSecrets {
     return replaced.length === 0 ? file : file.set(REPLACED, replaced.join(' '));
   }
 
+  /** Like `fileFor`, for a container of an earlier definition. It still reads the secrets that cluster.yaml has dropped. */
+  fileForEarlierDefinition(node: string): SecretsFile {
+    return new Map([...(this.#filesByNode.get(node) ?? []), ...this.fileFor(node)]);
+  }
+
   changesAtStartOf(nodes: ReadonlySet<string>): SecretChanges {
     const starting = this.#declared.filter(({ node }) => nodes.has(node));
     const variablesOf = (isMeant: (secret: DeclaredSecret) => boolean): string[] =>
