@@ -189,7 +189,7 @@ test("a leader that is slow right after the death of a follower's machine is ask
   await expect.poll(() => fe.open()).toBe(0);
 });
 
-test('an FE gets four time limits for its search for a leader', async () => {
+test('an FE gets more time for its search for a leader', async () => {
   answer('SHOW FRONTENDS', []);
   answer("SHOW PROC '/frontends'", 'hang');
   await expect(survey({ statementMs: 400 })).rejects.toMatchObject({

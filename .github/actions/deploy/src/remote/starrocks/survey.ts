@@ -166,10 +166,11 @@ async function readMembers(reader: SurveyReader, scope: SurveyScope): Promise<Me
 }
 
 /**
- * For either statement, an FE asks each FE that it takes for alive about the leader, up to four times in a row
- * (FrontendsProcNode.java). Right after a machine has died, each time lasts until that connection fails.
+ * For either statement, an FE asks each FE that it takes for alive about the leader, several times in a row
+ * (FrontendsProcNode.java). A real leader needed 20 s right after the death of a follower's machine. So SHOW PROC gets
+ * this many time limits of a statement.
  */
-const LEADER_SEARCHES = 4;
+const LIMITS_FOR_LEADER_SEARCH = 4;
 
 async function readFrontendRows(
   reader: SurveyReader,
@@ -178,10 +179,10 @@ async function readFrontendRows(
   const shown = await reader.ask('SHOW FRONTENDS');
   if (shown.known && shown.value.length > 0) return { has_leader: true, rows: shown.value };
 
-  const patientLimits = { ...limits, statementMs: LEADER_SEARCHES * limits.statementMs };
+  const patientLimits = { ...limits, statementMs: LIMITS_FOR_LEADER_SEARCH * limits.statementMs };
   const patientReader = readerOf(access, patientLimits, deadlineMs);
   const remembered = await patientReader.ask("SHOW PROC '/frontends'").finally(() => patientReader.close());
-  const rows = requireRows(remembered.known || shown.known ? remembered : shown);
+  const rows = requireRows(remembered);
 
   // A leader that was only slow has given up on the dead FE by now.
   const again = leaderRow(parseFrontendRows(rows)) === undefined ? shown : await reader.ask('SHOW FRONTENDS');
@@ -190,10 +191,14 @@ async function readFrontendRows(
 
 function requireRows(answer: KnownOrUnknown<SqlRow[]>): SqlRow[] {
   if (answer.known) return answer.value;
+
+  const lacksPrivilege = classifySqlError(answer.reason) === 'no-privilege';
   throw new DeployError({
     code: 'E_NO_MEMBERS',
-    message: `The FE does not name the members of its cluster: ${answer.reason}.`,
-    hint: 'Log in as root, or as a user with cluster_admin and OPERATE ON SYSTEM. If no FE leads, start the FEs that are down.',
+    message: `It is not known whether the cluster takes reads and writes. The FE does not name its members: ${answer.reason}.`,
+    hint: lacksPrivilege
+      ? 'Log in as root, or as a user with cluster_admin and OPERATE ON SYSTEM.'
+      : 'Ask another FE. If none answers, start the FEs that are down: more than half of the voting ones must run.',
   });
 }
 
