@@ -70,8 +70,11 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
     const rejected = await repair(verb, more);
     expect(rejected.jobs, rejected.log).toEqual({ plan: 'success', approve: 'failure', repair: 'skipped' });
     expect(rejected.outputs['plan.outcome']).not.toBe('changed');
-    expect(rejected.summaries.join('\n')).toContain(
-      `## ⏳ Waiting for approval: nothing was changed yet\n\nada asks for an approval of \`${verb}\``,
+    // In trouble, the verdict is a paragraph between the heading and the request.
+    expect(rejected.summaries.join('\n')).toMatch(
+      new RegExp(
+        `## ⏳ Waiting for approval: nothing was changed yet\n\n(.+\n\n)?ada asks for an approval of \`${verb}\``,
+      ),
     );
     expect(await cluster.containers()).toEqual(before);
     repository.reviewer = async () => true;
