@@ -9,6 +9,7 @@ import { becomes, Cluster, codesOf } from './cluster.ts';
 import { expectWhole, startByHand } from './first.ts';
 import { identities } from './identities.ts';
 import { killedAt } from './killed-runner.ts';
+import { NEXT_PATCH } from './played-releases.ts';
 
 /** The machines are new in each test. */
 let sandbox: Sandbox;
@@ -53,6 +54,8 @@ describe('a first deploy', () => {
     const keystore = join(sandbox.folder, 'keystore.p12');
     const KEYSTORE_PASSWORD = 'hunter $2 "#';
     cluster.declare({
+      // The machines keep the images of the other tests, and only a pull logs in to the registry.
+      version: NEXT_PATCH,
       defaults: { resources: { memory: '2G', fe_heap: '512M', memory_nodes: '0' } },
       more: { images: { login: { user: 'ci', password: 'REGISTRY_TOKEN' } } },
       host: (_host, index) => ({
