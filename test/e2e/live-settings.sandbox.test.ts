@@ -122,6 +122,8 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
     for (const { deployDir } of sandbox.hosts)
       expect(readFileSync(join(deployDir, 'conf/be/be.conf'), 'utf8')).not.toContain('compact_threads');
     declare('');
+    // The failed run is unfinished until a deploy ends it.
+    expect(await project.run('deploy')).toMatchObject({ problems: [], steps: [] });
     expect((await project.run('drift')).outcome).toBe('converged');
   });
 });
