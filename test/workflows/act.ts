@@ -172,8 +172,10 @@ export class Repository {
 
   #copyProject(start: Start): void {
     execFileSync('git', ['clone', '-q', resolve('.'), this.clone], { stdio: 'ignore' });
+    // For a schedule, act takes any branch that is at the head, and the origin has only main.
+    if (start === 'project') this.git('checkout', '-q', '-B', 'main');
     // Without this project's history, which each job would fetch.
-    if (start !== 'project') this.git('checkout', '-q', '--orphan', 'anew');
+    else this.git('checkout', '-q', '--orphan', 'anew');
     // No job needs the sources, and each would check them out.
     for (const name of ['generated', 'cluster.yaml', 'compiler', 'test', SOURCES])
       rmSync(join(this.clone, name), { recursive: true });
