@@ -72,7 +72,7 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
       more: { timeouts: { be_ready: 20 } },
     });
     const before = await cluster.containers();
-    await killedAt(cluster.project, /upgrade starrocks-be on/);
+    await killedAt(cluster.project, /^upgrade starrocks-be on/m);
     await expectSwitches({
       ...usual,
       max_scheduling_tablets: '0',
