@@ -56,3 +56,27 @@ jobs:
         with:
           node-version: '20'
       - run: bash .ci/in-debian
+
+  stories:
+    needs: scope
+    if: needs.scope.outputs.all == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        # Vitest divides the files of the project `sandbox` by their names. The jobs above run the sandbox's other stories.
+        shard: [1/4, 2/4, 3/4, 4/4]
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: '20'
+      - run: bash .ci/in-debian --stories "$SHARD"
+        env:
+          SHARD: ${{ matrix.shard }}

@@ -5,13 +5,14 @@ import { clusterInSandbox } from '../e2e/cluster-in-sandbox.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { GitHubServer } from '../github/server.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
+import { PASSED_STORY_JOBS } from './story-jobs.ts';
 
 /** Each cluster of these stories has one of its machines. */
 const machines = await clusterInSandbox({ env: { STANDIN_SPEED: '4' } });
 
 const NOT_SET_UP = { clusters: 'success', plan: 'success', approve: 'skipped', deploy: 'skipped' };
 const DEPLOYED = { ...NOT_SET_UP, approve: 'success', deploy: 'success' };
-const NO_TESTS = { scope: 'success', test: 'skipped', lab: 'skipped' };
+const NO_TESTS = { scope: 'success', test: 'skipped', lab: 'skipped', stories: 'skipped' };
 
 describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real runner', () => {
   let api: GitHubServer;
@@ -79,7 +80,7 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
 
     it('runs its tests', async () => {
       const { jobs, log } = await pushed('ci.yml');
-      expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success' });
+      expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success', ...PASSED_STORY_JOBS });
       expect(repository.said()).toContain('npm test');
     });
 

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
 import { GitHubServer } from '../github/server.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
+import { PASSED_STORY_JOBS, STORY_SHARDS } from './story-jobs.ts';
 
 describe.skipIf(!hasTools)("this repository's own tests, under a real runner", () => {
   let api: GitHubServer;
@@ -28,17 +29,22 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     repository.tool('jq', 'echo haproxy:3.4.8');
   };
 
-  it('run on a push to main, both as `npm test` and as .ci/run in a container', async () => {
+  it('run on a push to main, as `npm test`, and in containers as .ci/run and as each shard of the stories', async () => {
     playTools();
     const payload = { ref: 'refs/heads/main', after: repository.head, repository: { is_template: true } };
     const { jobs, log } = await repository.act('push', 'ci.yml', payload);
-    expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success' });
+    expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success', ...PASSED_STORY_JOBS });
     expect(
       repository
         .said()
         .filter(line => !line.startsWith('sudo sysctl'))
         .sort(),
-    ).toEqual([expect.stringMatching(/^docker run .*\.ci\/run/), 'npm ci', 'npm test']);
+    ).toEqual([
+      expect.stringMatching(/^docker run .*\.ci\/run "\$@" \.$/),
+      ...STORY_SHARDS.map(shard => expect.stringMatching(`^docker run .*\\.ci/run .* --stories ${shard}$`)),
+      'npm ci',
+      'npm test',
+    ]);
   });
 
   /**

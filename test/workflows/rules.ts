@@ -29,6 +29,7 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'backup.yml/clusters': { permissions: read },
   'ci.yml/lab': { permissions: read },
   'ci.yml/scope': { permissions: read },
+  'ci.yml/stories': { permissions: read },
   'ci.yml/test': { permissions: read },
   'compile.yml/compile': { permissions: { contents: 'write', 'pull-requests': 'write' } },
   'deploy.yml/clusters': { permissions: withRuns },

@@ -4,6 +4,7 @@ import { parse } from 'yaml';
 import { limitMinutesOf, minutesOf, storiesOfShard, totalMinutesOf } from '../real/shards.ts';
 import { stories } from '../real/stories.ts';
 import measured from '../real/story-minutes.json' with { type: 'json' };
+import { STORY_SHARDS } from './story-jobs.ts';
 
 const { strategy, steps } = parse(readFileSync('.github/workflows/nightly.yml', 'utf8')).jobs.starrocks;
 const limit: number = steps.find(({ run = '' }) => run.includes('test:real'))['timeout-minutes'];
@@ -24,4 +25,8 @@ it('each shard has time for its other stories if any one hangs', () => {
 
 it('each measured time belongs to a story', () => {
   expect(stories()).toEqual(expect.arrayContaining(Object.keys(measured)));
+});
+
+it("the jobs of a pull request run each shard of the sandbox's stories once", () => {
+  expect(STORY_SHARDS).toEqual(STORY_SHARDS.map((_, at) => `${at + 1}/${STORY_SHARDS.length}`));
 });
