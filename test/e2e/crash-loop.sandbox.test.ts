@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { epilogue } from './epilogue.ts';
+import { OLDEST_RELEASE } from './played-releases.ts';
 import { Project } from './project.ts';
 
 let sandbox: Sandbox;
@@ -11,6 +12,8 @@ beforeAll(async () => {
     hosts: 1,
     first: 1,
     network: '127.0.17',
+    // From 4.0 on, a BE ignores the setting that crashes it here.
+    version: OLDEST_RELEASE,
     env: { STANDIN_SPEED: '20', STANDIN_START_MS: '300' },
   });
   project = new Project(sandbox.privateKey);
