@@ -204,6 +204,9 @@ describe('a stopped run', () => {
   it('is one piece of work with the next attempt, which counts on', () => {
     const again = play(killed, { until: /^upgrade starrocks-fe/, hour: 11 });
     expect(told(again)).toEqual([STOPPED.replace('node 3', 'node 4')]);
+    expect(unfinishedRunsOf(readOnlyView(next, again))[0]?.origin).toMatch(
+      /^ada@laptop began it at 2030-03-04 10:00 UTC, .*, and ada@laptop tried again at 2030-03-04 11:00 UTC/,
+    );
   });
 
   it('gives way to a revert that has stopped too', () => {

@@ -91,7 +91,7 @@ function describeRun(view: ClusterView, record: OpenRun): UnfinishedRun {
     state: isAlive ? 'running' : 'stopped',
     statement: escapeControlCharacters(`${capitalize(workName(record))} ${progress}.`),
     ...(isAlive ? way`${waiting('wait')} until it ends.` : adviceToFinish(record)),
-    origin: escapeControlCharacters(originText(record)),
+    origin: escapeControlCharacters(originText(view, record)),
     mode,
     run,
     actor,
@@ -127,16 +127,26 @@ export function progressText({ position, last_steps }: OpenRun, state: Unfinishe
   return `${verb} ${step === undefined ? 'before its first step' : `at the step "${step}"`}`;
 }
 
-function originText({ run, actor, commit, started, uncommitted, mode, why }: OpenRun): string {
+/** Says who has begun the work and, after several attempts, who has made the last one. */
+function originText(view: Machines, record: OpenRun): string {
+  const isSameWork = (run: OpenRun): boolean =>
+    run.mode === record.mode && run.cluster_json === record.cluster_json && lastAttempt(view, run) === record;
+  const firstAttempt = openRunsOf(view).findLast(isSameWork) ?? record;
+
+  const beginning = attemptText(firstAttempt, 'began it');
+  return firstAttempt === record ? `${beginning}.` : `${beginning}, and ${attemptText(record, 'tried again')}.`;
+}
+
+function attemptText({ run, actor, commit, started, uncommitted, mode, why }: OpenRun, action: string): string {
   // In a terminal, `run` is `user@machine`. On GitHub, it is the URL of the run.
   const isInTerminal = actor === '' || run.startsWith(`${actor}@`);
   const time = `${started.slice(0, 16).replace('T', ' ')} UTC`;
   const changes = uncommitted === true ? ' with uncommitted changes' : '';
   return [
-    `${isInTerminal ? run || 'Somebody' : actor} began it at ${time}`,
+    `${isInTerminal ? run || 'Somebody' : actor} ${action} at ${time}`,
     ...(mode === 'deploy' && commit !== '' ? [`, from commit ${commit.slice(0, 12)}${changes}`] : []),
     ...(why === undefined ? [] : [`: "${why}"`]),
-    isInTerminal ? '.' : ` (${run}).`,
+    isInTerminal ? '' : ` (${run})`,
   ].join('');
 }
 
