@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SEED } from '../../seed.ts';
 import { loadPlayer } from '../../worlds/words/bundle.ts';
-import { scenes } from '../../worlds/words/scene.ts';
+import { QUIET_DAY, type Scene, scenes } from '../../worlds/words/scene.ts';
 import { complaintsIn, describeComplaint, shrink } from '../../worlds/words/search.ts';
 
 it('in random worlds, no command says more than is true, omits that clients fail, or disagrees with another', {
@@ -13,4 +13,48 @@ it('in random worlds, no command says more than is true, omits that clients fail
     const [complaint] = await complaintsIn(player, scene);
     expect(complaint && describeComplaint(...(await shrink(player, scene, complaint)))).toBeUndefined();
   }
+});
+
+it.each<[string, Partial<Scene>]>([
+  [
+    'an unread blacklist beside a dead BE',
+    {
+      shape: 'four BEs',
+      faults: [
+        { kind: 'be-crashes', at: 1 },
+        { kind: 'blacklisted', at: 10 },
+      ],
+      hidden: [{ kind: 'blacklists', at: 0 }],
+      commands: ['status', 'look'],
+    },
+  ],
+  [
+    'an unread blacklist while a deploy holds the cluster',
+    {
+      change: { kind: 'setting', run: 'alive', at: 190 },
+      faults: [
+        { kind: 'blacklisted-on-one-fe', at: 11 },
+        { kind: 'replicas-lag', at: 7 },
+      ],
+      hidden: [{ kind: 'blacklists', at: 0 }],
+      commands: ['status', 'drift'],
+    },
+  ],
+  [
+    'a second attempt at an upgrade that fails in its first statement',
+    {
+      shape: 'two BEs on a machine',
+      change: { kind: 'upgrade', run: 'cancelled', at: 190 },
+      faults: [
+        { kind: 'fe-crashes', at: 1 },
+        { kind: 'blacklisted', at: 11 },
+        { kind: 'fe-crashes', at: 11 },
+      ],
+      since: 'none',
+      commands: ['deploy'],
+    },
+  ],
+])('the words are true in this rare world: %s', async (_name, trouble) => {
+  const complaints = await complaintsIn(await loadPlayer(), { ...QUIET_DAY, ...trouble });
+  expect(complaints.map(({ why }) => why)).toEqual([]);
 });

@@ -224,6 +224,7 @@ export function replicaDepthForAssessment(view: ClusterView): 'unhealthy' | 'all
     tabletHolders(facts).some(({ condition }) => condition !== 'up') ||
     countUnhealthyUserTablets(facts) > 0 ||
     facts.health.some(({ check, level }) => check === ERROR_STATE && level === 'warn');
-  const lacksTablets = causesOfTrouble(facts).length > 0 && !facts.tabletTotals.known;
+  const hasTrouble = causesOfTrouble(facts).length > 0 || isEndangered(clientEffectsOf(facts).writes);
+  const lacksTablets = hasTrouble && !facts.tabletTotals.known;
   return !replicas.known && (mayHaveFlaws || lacksTablets) ? 'unhealthy' : null;
 }
