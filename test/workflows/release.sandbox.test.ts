@@ -34,14 +34,13 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     const payload = { ref: 'refs/heads/main', after: repository.head, repository: { is_template: true } };
     const { jobs, log } = await repository.act('push', 'ci.yml', payload);
     expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success', ...PASSED_STORY_JOBS });
-    expect(
-      repository
-        .said()
-        .filter(line => !line.startsWith('sudo sysctl'))
-        .sort(),
-    ).toEqual([
-      expect.stringMatching(/^docker run .*\.ci\/run "\$@" \.$/),
-      ...STORY_SHARDS.map(shard => expect.stringMatching(`^docker run .*\\.ci/run .* --stories ${shard}$`)),
+    const commands = repository
+      .said()
+      .filter(line => !line.startsWith('sudo sysctl'))
+      .map(line => line.replace(/^docker run .*\.ci\/run "\$@" \./, 'in Docker: .ci/run'));
+    expect(commands.sort()).toEqual([
+      'in Docker: .ci/run',
+      ...STORY_SHARDS.map(shard => `in Docker: .ci/run --stories ${shard}`),
       'npm ci',
       'npm test',
     ]);
