@@ -4,8 +4,9 @@ import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { storyReleases } from '../lab/real-images.ts';
 import { becomes, column, problemsOf } from './cluster.ts';
+import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
-import { releaseOf } from './release.ts';
+import { expectRelease, releaseOf } from './release.ts';
 
 const [older, newer] = storyReleases('4.1.8', '4.1.9');
 const NODES = ['starrocks-be', 'starrocks-fe'];
@@ -16,12 +17,12 @@ describeInLab('nodes with secrets lose their containers while an upgrade waits f
   let cluster: LabCluster;
   let second: LabHost;
 
-  const declare = (version: string, secrets: object = SECRETS): void =>
+  const declare = (version: string, secrets: object = SECRETS, window: object = { restart_window: 'never' }): void =>
     cluster.declare({
       version,
       host: (_, index) => (index === 0 ? {} : { fe: 'observer' }),
       defaults: { fe_secrets: secrets, be_secrets: secrets },
-      more: { allow_outage: true, restart_window: 'never' },
+      more: { allow_outage: true, ...window },
     });
 
   inOwnLab({ machines: 2, version: older, next: newer }, async made => {
@@ -86,4 +87,12 @@ describeInLab('nodes with secrets lose their containers while an upgrade waits f
     await loseNodes(`docker rm -f ${NODES.join(' ')}`);
     await expectRepair();
   });
+
+  it('the upgrade runs after the freeze, also on the nodes that were created again', async () => {
+    declare(newer, SECRETS, {});
+    await cluster.deploy();
+    await expectRelease(cluster, newer, cluster.hosts);
+  });
+
+  epilogue(() => cluster);
 });
