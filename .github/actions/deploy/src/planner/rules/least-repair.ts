@@ -72,7 +72,7 @@ function placesToRepair(view: ClusterView, verb: RepairVerb, troubled: readonly 
   if (verb !== 'start') return troubled.length === 0 ? [] : [...troubled, ...frontends];
 
   // A node that runs waits for others.
-  const own = startable.filter(place => troubled.some(one => includesPlace(one, place)));
+  const own = startable.filter(place => troubled.some(trouble => includesPlace(trouble, place)));
   return own.length > 0 ? [...own, ...frontends] : frontends.length > 0 ? frontends : startable;
 }
 
