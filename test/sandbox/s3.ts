@@ -112,7 +112,10 @@ export async function startS3({
         writeObject(file, Buffer.alloc(statSync(file).size, '?'));
     },
     stop: async () => {
-      await server.close();
+      // `close` alone waits for each client that keeps a connection open.
+      const closed = server.close();
+      server.httpServer.closeAllConnections();
+      await closed;
       for (const { access_key } of [keys, reader]) account.revokeAccessKey(access_key);
       rmSync(directory, { recursive: true, force: true });
     },

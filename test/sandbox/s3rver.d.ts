@@ -18,6 +18,7 @@ declare module '@20minutes/s3rver' {
     });
     readonly middleware: ((context: Context, next: () => Promise<void>) => Promise<void>)[];
     run(): Promise<{ readonly port: number }>;
+    readonly httpServer: import('node:http').Server;
     close(): Promise<void>;
   }
 }
