@@ -6,7 +6,7 @@ import { storyReleases } from '../lab/real-images.ts';
 import { becomes, column, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
-import { expectRelease, releaseOf } from './release.ts';
+import { releaseOf } from './release.ts';
 
 const [older, newer] = storyReleases('4.1.8', '4.1.9');
 const NODES = ['starrocks-be', 'starrocks-fe'];
@@ -90,8 +90,8 @@ describeInLab('nodes with secrets lose their containers while an upgrade waits f
 
   it('the upgrade runs after the freeze, also on the nodes that were created again', async () => {
     declare(newer, SECRETS, {});
-    await cluster.deploy();
-    await expectRelease(cluster, newer, cluster.hosts);
+    const { frontends, backends } = await cluster.deploy();
+    expect([...frontends, ...backends].map(releaseOf)).toEqual(Array(4).fill(newer));
   });
 
   epilogue(() => cluster);
