@@ -197,6 +197,22 @@ test('an FE gets more time for its search for a leader', async () => {
   });
 });
 
+test('the port of a BE is tried if the FE on its machine is silent, unless no other FE can be reached', async () => {
+  const [row = {}] = transcript('3.5/show-backends.tsv');
+  const [leader = {}, follower = {}] = fe.answer('SHOW FRONTENDS') as SqlRow[];
+  const gone = await fakeFe(() => 'ok');
+  await gone.close();
+  const silent = { ...follower, IP: '127.0.0.2', QueryPort: String(gone.port) };
+  answer('SHOW BACKENDS', [{ ...row, IP: silent.IP, HttpPort: String(fe.port), Alive: 'true' }]);
+  const triedPorts = async (frontends: readonly SqlRow[]) => {
+    answer('SHOW FRONTENDS', frontends);
+    return Object.keys((await survey()).doubtful_ports ?? {});
+  };
+
+  expect(await triedPorts([leader, follower, silent])).toEqual([`127.0.0.2:${gone.port}`, `127.0.0.2:${fe.port}`]);
+  expect(await triedPorts([leader, silent])).toEqual([`127.0.0.2:${gone.port}`]);
+});
+
 test('a user without privileges gets an error instead of an empty cluster', async () => {
   const denied = { error: 'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM' };
   answer('SHOW', denied);

@@ -18,15 +18,20 @@ async function portState(host: string, port: number): Promise<PortState> {
 
 /**
  * The leader's rows are up to 20 s late. So this tries the port of each node whose row is in doubt: of an FE that is
- * alive and has not answered, of a BE that is dead, and of every BE if a query that runs on all of them has failed.
+ * alive and has not answered, of a BE on the machine of such an FE, of a BE that is dead, and of every BE if a query that
+ * runs on all of them has failed.
  */
 export async function tryDoubtfulPorts(
   { frontends, backends, compute_nodes, fe_settings }: ClusterSurvey,
   queryOnBackends: 'answered' | 'failed',
 ): Promise<Record<string, PortState>> {
   const silentFrontends = frontends.filter(({ host, alive }) => alive && fe_settings[host]?.known === false);
+
+  // Through a tunnel, only the first FE answers, and the silence of the others says nothing about their machines.
+  const reachesOtherMachines = Object.values(fe_settings).filter(({ known }) => known).length > 1;
+  const silentHosts = new Set(reachesOtherMachines ? silentFrontends.map(({ host }) => host) : []);
   const doubtfulBackends = [...backends, ...compute_nodes].filter(
-    ({ alive }) => !alive || queryOnBackends === 'failed',
+    ({ host, alive }) => !alive || silentHosts.has(host) || queryOnBackends === 'failed',
   );
   const ports = [
     ...silentFrontends.map(({ host, query_port }) => ({ host, port: query_port })),
