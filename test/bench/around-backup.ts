@@ -24,7 +24,7 @@ type Sql = (statement: string) => Promise<Row[]>;
 export async function aroundBackup(): Promise<string[]> {
   const available = await labAvailable();
   if (!available.ok) return [`not measured: ${available.why}`];
-  const version = storyRelease('4.1.8');
+  const version = storyRelease();
   const lab = await startLab({ hosts: 1, docker: true });
   const project = new Project(lab.privateKey);
   const s3 = await startBackupBucket(lab);

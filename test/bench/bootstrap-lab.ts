@@ -42,7 +42,7 @@ export async function bootstrapLab(): Promise<string[]> {
 export async function* firstDeploy(): AsyncGenerator<string> {
   const available = await labAvailable();
   if (!available.ok) return yield `not measured: ${available.why}`;
-  const cluster = { version: storyRelease('4.1.8'), env: { STANDIN_START_MS: String(REAL_PACE) }, password: false };
+  const cluster = { version: storyRelease(), env: { STANDIN_START_MS: String(REAL_PACE) }, password: false };
   const ratios: number[] = [];
   for (const round of rounds(3)) {
     const plain = await onNewMachines(cluster, byHand);

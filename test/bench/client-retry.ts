@@ -29,7 +29,7 @@ interface ClientCounts {
  */
 export async function* clientRetry(): AsyncGenerator<string> {
   if (!isReal || !process.env['CLASSPATH']) return yield 'not measured: it needs real StarRocks, and CLASSPATH';
-  const version = storyRelease('4.1.8');
+  const version = storyRelease();
   const lab = await startLab({ hosts: 3, docker: true });
   const project = new Project(lab.privateKey);
   try {

@@ -51,7 +51,7 @@ export async function* patchUpgradeCost(): AsyncGenerator<string> {
   const available = await labAvailable();
   if (!available.ok) return yield `not measured: ${available.why}`;
 
-  const releases = storyReleases('4.1.8', '4.1.9');
+  const releases = storyReleases();
   const [from, to] = releases;
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-bench-'));
   const lab = await startLab({ hosts: 3, docker: true });

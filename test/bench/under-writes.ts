@@ -61,7 +61,7 @@ const UNTUNED = {
  * settings, and then with those of StarRocks.
  */
 export function restartsOfBackends(): AsyncGenerator<string> {
-  const version = storyRelease('4.1.8');
+  const version = storyRelease();
   return onCluster([version], THREE_OF_EACH, async function* (stage) {
     const [ours, tuned, untuned]: [Deployed[], Measured[], Measured[]] = [[], [], []];
     for (const round of rounds(5)) {
@@ -88,7 +88,7 @@ export function restartsOfBackends(): AsyncGenerator<string> {
 
 /** A change to the next patch release under steady writes. Every second round goes back. */
 export function changeOfRelease(): AsyncGenerator<string> {
-  const releases = storyReleases('4.1.8', '4.1.9');
+  const releases = storyReleases();
   return onCluster(releases, THREE_OF_EACH, async function* (stage) {
     const runs: Deployed[] = [];
     for (const round of rounds(1)) {
@@ -107,7 +107,7 @@ export function changeOfRelease(): AsyncGenerator<string> {
 
 /** A rolling restart of six BEs in three racks under steady writes: a rack at a time, beside one BE at a time. */
 export function restartsByRack(): AsyncGenerator<string> {
-  const version = storyRelease('4.1.8');
+  const version = storyRelease();
   const restart = async (stage: Stage, more: NonNullable<ClusterOptions['more']>): Promise<Deployed> => {
     await deployQuietly(stage, { version, more });
     return deployed(stage, 'restart', { service: 'starrocks-be', reason: 'a benchmark' });

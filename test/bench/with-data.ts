@@ -14,7 +14,7 @@ import { timed, waitUntil } from './waits.ts';
 
 const GIB = Number(process.env['BENCH_GIB'] ?? 3);
 const [ROW_BYTES, ROWS_PER_LOAD] = [2048, 65_536];
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 export async function* withData(): AsyncIterable<string> {
   if (!isReal) return yield 'not measured: it needs real StarRocks';

@@ -14,7 +14,7 @@ import { imported } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 import type { Project } from './project.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 const waits = { timeout: patience(90_000), interval: 500 };
 
 /**

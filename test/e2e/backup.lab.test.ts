@@ -10,7 +10,7 @@ import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { TREASURES, treasuresOf } from './treasures.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 describeInLab('backups on real machines', () => {
   let lab: Lab;

@@ -8,7 +8,7 @@ import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
 describeInLab('blacklisting BEs before their restart', () => {
   let cluster: LabCluster;
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, made => {
+  inOwnLab({ machines: 3, version: storyRelease() }, made => {
     cluster = made;
     cluster.declare();
     return cluster.deploy();

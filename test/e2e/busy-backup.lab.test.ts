@@ -11,7 +11,7 @@ import { problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 const LEFT_ALONE = ['raw_customers', 'raw_orders'];
 const REBUILT = ['recreated', 'renamed', 'overwritten'];

@@ -9,8 +9,9 @@ import { column } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { OLDEST_RELEASE } from './played-releases.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease(OLDEST_RELEASE);
 const { run, conf } = byHand(version);
 const waits = { timeout: patience(90_000), interval: 500 };
 

@@ -13,7 +13,7 @@ import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { describeWith } from './with-programs.ts';
 
-const [version, next] = storyReleases('3.3.18', '3.3.22');
+const [version, next] = storyReleases();
 const { run, conf } = byHand(version);
 const nameOf = ({ name }: LabHost): string => `${name}.lab.test`;
 

@@ -13,7 +13,7 @@ import { LabCluster } from './lab-cluster.ts';
 import { describeWith } from './with-programs.ts';
 import { CLIENT_DATABASE } from './writing-client.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 /** Each test continues from the last. */
 function story(): void {

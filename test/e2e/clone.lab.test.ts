@@ -27,7 +27,7 @@ describeInLab('a machine is cloned, and the clone is added to cluster.yaml', () 
       more: { default_replication_num: 1 },
     });
 
-  inOwnLab({ machines: 2, version: storyRelease('4.1.8') }, async made => {
+  inOwnLab({ machines: 2, version: storyRelease() }, async made => {
     cluster = made;
     const [original, clone] = [cluster.host(0), cluster.host(1)];
     await must(original, `mkdir -p ${DISK}/be`);

@@ -14,7 +14,7 @@ const LIMIT = 50;
 describeInLab('a client connection pool that leaks', () => {
   let cluster: LabCluster;
   const declare = (qe_max_connection: number) => cluster.declare({ defaults: { fe_conf: { qe_max_connection } } });
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, made => {
+  inOwnLab({ machines: 3, version: storyRelease() }, made => {
     cluster = made;
     declare(LIMIT);
     return cluster.deploy();

@@ -9,7 +9,7 @@ import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 import { expectRelease, releaseOf } from './release.ts';
 
-const [older, newer] = storyReleases('4.1.8', '4.1.9');
+const [older, newer] = storyReleases();
 
 /** Every table has three replicas, so no further BE may restart until a new machine has those of the dead one. */
 describeInLab('one of three machines dies for good in an upgrade', () => {

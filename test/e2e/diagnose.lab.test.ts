@@ -12,7 +12,7 @@ import { importStarRocks } from '../lab/starrocks-images.ts';
 import { becomes, type Cluster, codesOf, opens } from './cluster.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease();
 
 /** Causes real faults on real machines; `diagnose` must name each cause. */
 describeInLab('diagnosing real machines', () => {

@@ -14,7 +14,7 @@ const TWO_DISKS = { be: { storage: [{ path: '/data/disk1' }, { path: '/data/disk
 /** People act on what they read at such a moment, so a false alarm harms as much as a false all-clear. */
 describeInLab('in an emergency', () => {
   let cluster: LabCluster;
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, async made => {
+  inOwnLab({ machines: 3, version: storyRelease() }, async made => {
     cluster = made;
     cluster.declare({ defaults: TWO_DISKS });
     await cluster.deploy();

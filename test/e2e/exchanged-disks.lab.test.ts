@@ -21,7 +21,7 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
     );
   const tablets = () => must(host, "find /data[12]/be/data -mindepth 2 -maxdepth 2 -printf '%f\\n' | sort");
 
-  inOwnLab({ machines: 1, version: storyRelease('4.1.8') }, async made => {
+  inOwnLab({ machines: 1, version: storyRelease() }, async made => {
     cluster = made;
     host = cluster.host(0);
     await must(host, 'mkdir /data1 /data2');

@@ -25,7 +25,7 @@ import { requestsOfBeRestart } from './expected-exchanges.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 
-const version = storyRelease('3.5.6');
+const version = storyRelease();
 const there = '/opt/starrocks-ha';
 /** The machines of both clusters share the processors, so a login can take longer than in other stories. */
 const limits = { ssh: 20 };

@@ -13,7 +13,7 @@ import { runIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 const ROWS = 60;
 
 const nameOf = ({ from, to, port }: Rule): string => `${from} to ${to}: ${port}`;

@@ -13,7 +13,7 @@ import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
 import { allNodesRun } from './result-sentences.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease();
 
 /**
  * Settings that all machines of a lab share with this one. Each machine gets files in their place; those below `net` are its

@@ -10,8 +10,9 @@ import { Cluster, codesOf } from './cluster.ts';
 import { expectWhole, startByHand } from './first.ts';
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { OLDEST_RELEASE } from './played-releases.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease(OLDEST_RELEASE);
 const PASSWORD = 'a long "secret" \\ of root';
 
 describeInLab('the first deploy of a cluster on real machines', () => {

@@ -8,7 +8,7 @@ import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { releaseOf } from './release.ts';
 
-const [older, newer] = storyReleases('4.1.8', '4.1.9');
+const [older, newer] = storyReleases();
 const NODES = ['starrocks-be', 'starrocks-fe'];
 const SECRETS = { LAKE_KEY: 'KEY_OF_LAKE', VAULT_KEY: 'KEY_OF_VAULT' };
 

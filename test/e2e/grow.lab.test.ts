@@ -29,7 +29,7 @@ describeInLab('a cluster that grows from one machine to three', () => {
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const status = async (): Promise<string> => (await runIn(cluster.project, 'status')).screen;
 
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, async made => {
+  inOwnLab({ machines: 3, version: storyRelease() }, async made => {
     cluster = made;
     cluster.declare({ hosts: [cluster.host(0)], defaults, more: { default_replication_num: 1 } });
     await cluster.deploy();

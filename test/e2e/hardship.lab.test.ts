@@ -20,7 +20,7 @@ import type { Named } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('3.5.6');
+const version = storyRelease();
 
 /** Returns the FEs that failed a client, without those in trouble, and the gaps in which no FE answered. */
 const noticedBesides = (hosts: readonly LabHost[], { interruption }: RunReport): string[] => [

@@ -54,7 +54,7 @@ describeInLab('a drain that a prepared transaction and a colocated table hold', 
     return cluster.at(found?.['IP']);
   }
 
-  inOwnLab({ machines: 4, version: storyRelease('4.1.8') }, made => {
+  inOwnLab({ machines: 4, version: storyRelease() }, made => {
     cluster = made;
     hosts = cluster.hosts;
     declare(1);

@@ -7,7 +7,7 @@ import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { BackupCommands, type Ended, PATIENT_PLANNER, tableResults } from './backup-commands.ts';
 import { becomes, Cluster, codesOf } from './cluster.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 const table = (name: string): string[] => [
   `CREATE TABLE ${name} (id INT, n INT) DUPLICATE KEY(id) DISTRIBUTED BY HASH(id) BUCKETS 1 PROPERTIES ("replication_num" = "1")`,

@@ -14,7 +14,7 @@ import { imported } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { describeWith } from './with-programs.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 /** Each test continues from the one before. */
 function story(): void {

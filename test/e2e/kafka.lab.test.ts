@@ -15,7 +15,7 @@ import { KafkaShop } from './kafka-shop.ts';
 import { LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 import { advisedRecoveryOf, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
 
-const [version, next] = storyReleases('4.1.8', '4.1.9');
+const [version, next] = storyReleases();
 
 independentTests();
 

@@ -13,7 +13,7 @@ import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { expectRelease } from './release.ts';
 
-const [older, newer] = storyReleases('4.1.8', '4.1.9');
+const [older, newer] = storyReleases();
 
 /** After it has stopped an FE, a machine asks for the time, to name the copy of the metadata. This `date` holds it there. */
 const WAITING_DATE = `#!/bin/sh

@@ -18,7 +18,7 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
   let [burnt, wiped, survivor] = [] as unknown as [LabHost, LabHost, LabHost];
   let [command, acknowledged] = ['', 0];
 
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8'), limits: { ssh: 8 } }, made => {
+  inOwnLab({ machines: 3, version: storyRelease(), limits: { ssh: 8 } }, made => {
     cluster = made;
     [burnt, wiped, survivor] = [cluster.host(0), cluster.host(1), cluster.host(2)];
     cluster.declare({ defaults: RECOVERY_DEFAULTS });

@@ -23,7 +23,7 @@ describeInLab('tablets that are down to their last replica', () => {
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const deadBackends = async () => (await sql('SHOW BACKENDS')).filter(row => row['Alive'] === 'false').length;
 
-  inOwnLab({ machines: 5, version: storyRelease('4.1.8'), limits: { ssh: 8 } }, async made => {
+  inOwnLab({ machines: 5, version: storyRelease(), limits: { ssh: 8 } }, async made => {
     cluster = made;
     hosts = cluster.hosts;
     declare(1);

@@ -14,7 +14,7 @@ import { copyByHand } from './first.ts';
 import { imported } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease();
 
 describeInLab('a real machine', () => {
   let lab: Lab;

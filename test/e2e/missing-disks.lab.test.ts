@@ -32,7 +32,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
   const reinstall = () => must(last, `docker rm -f ${NODES} && rm -rf ${last.deployDir}`);
   const rowOfLast = async () => (await cluster.sql(leader, 'SHOW BACKENDS')).find(row => row['IP'] === last.address);
 
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, async made => {
+  inOwnLab({ machines: 3, version: storyRelease() }, async made => {
     cluster = made;
     const disks = `mkdir /disk /data1 /meta1 && ${MOUNT} && mount -t tmpfs -o size=50G meta /meta1`;
     await Promise.all(cluster.hosts.map(host => must(host, disks)));

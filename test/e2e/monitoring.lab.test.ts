@@ -8,7 +8,7 @@ import { column, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease();
 
 /** A real Docker Engine runs the containers here. The sandbox tells the whole story. */
 describeInLab('the monitoring, deployed beside a node', () => {

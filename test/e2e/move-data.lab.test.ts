@@ -7,7 +7,7 @@ import { becomes, codesOf, column, laterOf, type Machine, problemsOf, titlesOf }
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('3.5.6');
+const version = storyRelease();
 const ON_DISK = { host: () => ({ be: { storage: [{ path: '/data1/be' }] }, folders: { fe_meta: '/data1/fe/meta' } }) };
 
 async function mountsOf(hosts: readonly Machine[]): Promise<string[]> {

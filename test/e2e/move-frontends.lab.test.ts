@@ -36,7 +36,7 @@ describeInLab('FEs that move to other machines', () => {
     expect([steps, waiting]).toEqual([[], []]);
   }
 
-  inOwnLab({ machines: 7, version: storyRelease('4.1.8') }, made => {
+  inOwnLab({ machines: 7, version: storyRelease() }, made => {
     cluster = made;
     cluster.project.env = { STARROCKS_PASSWORD: 'password of a move' };
     return deploy(hostsAt(0, 1, 2), hostsAt(0, 1, 2));

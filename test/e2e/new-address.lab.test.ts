@@ -8,7 +8,7 @@ import { epilogue } from './epilogue.ts';
 import { expectWhole } from './first.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease();
 
 describeInLab('the machine that bootstrapped the cluster boots with another address', () => {
   let lab: Lab;

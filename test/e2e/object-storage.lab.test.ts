@@ -6,7 +6,7 @@ import { column, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 /** `npm run test:real -- trial --object-storage` prints the titles of these tests as its result. */
 describeInLab('a life on object storage', () => {

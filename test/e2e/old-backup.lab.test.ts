@@ -15,7 +15,7 @@ import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { Project } from './project.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 /**
  * The program of 0.6.0 deploys the cluster. It and 0.7.0 write backups of format 2, and 0.3.0 one of format 1. Each test

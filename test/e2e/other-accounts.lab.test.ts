@@ -33,7 +33,7 @@ describeInLab('the other accounts of a machine', () => {
   let cluster: LabCluster;
   let s3: BackupBucket;
 
-  inOwnLab({ machines: 2, version: storyRelease('4.1.8') }, async (made, lab) => {
+  inOwnLab({ machines: 2, version: storyRelease() }, async (made, lab) => {
     [cluster, s3] = [made, await startBackupBucket(lab)];
     cluster.project.env = { ...s3.env, STARROCKS_PASSWORD: PASSWORD };
   });

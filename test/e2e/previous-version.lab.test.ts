@@ -15,7 +15,7 @@ import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { allRowsOf } from './writing-client.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 const PROGRAM = '.github/actions/deploy/dist/index.cjs';
 
 function story(): void {

@@ -10,7 +10,7 @@ import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { HOME, repairIn } from './recovery-commands.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 const NODES = 'starrocks-fe starrocks-be';
 const RECOVER = 'recover --yes --reason drill';
 

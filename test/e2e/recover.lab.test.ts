@@ -30,7 +30,7 @@ describeInLab('the worst days of one cluster', () => {
 
   const declare = (...hosts: LabHost[]) => cluster.declare({ hosts, password: true, defaults: RECOVERY_DEFAULTS });
 
-  inOwnLab({ machines: 5, version: storyRelease('4.1.8'), limits: { ssh: 8 } }, made => {
+  inOwnLab({ machines: 5, version: storyRelease(), limits: { ssh: 8 } }, made => {
     cluster = made;
     [a, b, c] = [cluster.host(0), cluster.host(1), cluster.host(2)];
     cluster.project.env = { STARROCKS_PASSWORD: PASSWORD };

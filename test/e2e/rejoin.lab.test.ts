@@ -28,7 +28,7 @@ describeInLab('nodes whose files are damaged', () => {
   let cluster: LabCluster;
   let damaged: LabHost;
 
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8'), limits: { be_ready: patience(120) } }, made => {
+  inOwnLab({ machines: 3, version: storyRelease(), limits: { be_ready: patience(120) } }, made => {
     cluster = made;
     cluster.declare({ defaults: { fe_conf: QUICK_REPAIRS } });
     return cluster.deploy();

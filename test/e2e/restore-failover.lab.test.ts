@@ -9,7 +9,7 @@ import { BackupCommands, PATIENT_PLANNER, tableResults } from './backup-commands
 import { becomes, Cluster, codesOf, type Machine } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 const IDS = Array.from({ length: 20 }, (_, at) => String(at + 1));
 

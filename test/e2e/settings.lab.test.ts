@@ -20,7 +20,7 @@ describeInLab('a deploy of live settings and global variables', () => {
       more: { variables },
     });
 
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, async made => {
+  inOwnLab({ machines: 3, version: storyRelease() }, async made => {
     cluster = made;
     declare();
     await cluster.deploy();

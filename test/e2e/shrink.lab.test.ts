@@ -18,7 +18,7 @@ describeInLab('a cluster that gets smaller', () => {
       more: { timeouts: { drain: patience(120_000) / 1000 }, ...more },
     });
 
-  inOwnLab({ machines: 4, version: storyRelease('4.1.8') }, made => {
+  inOwnLab({ machines: 4, version: storyRelease() }, made => {
     cluster = made;
     entries.set(cluster.host(3), { fe: 'none' });
     declare();

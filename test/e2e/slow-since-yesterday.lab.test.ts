@@ -10,7 +10,7 @@ import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { formsOf } from './secret-forms.ts';
 
-const [older, newer] = storyReleases('4.1.7', '4.1.8');
+const [older, newer] = storyReleases();
 const PASSWORD = 'Root-Passw0rd-of-the-story';
 /** The person who collects the logs does not have this key. */
 const BUCKET_KEY = 'bucket/Key+of-an-analyst';

@@ -10,7 +10,7 @@ import { commandIn, HOME, RECOVERY_DEFAULTS, repairIn } from './recovery-command
 describeInLab('the machine of the only FE comes back from a snapshot, and its BE has newer writes', () => {
   let cluster: LabCluster;
 
-  inOwnLab({ machines: 2, version: storyRelease('4.1.8') }, made => {
+  inOwnLab({ machines: 2, version: storyRelease() }, made => {
     cluster = made;
     cluster.declare({
       defaults: RECOVERY_DEFAULTS,

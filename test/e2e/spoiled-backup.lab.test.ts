@@ -10,7 +10,7 @@ import { problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 /** The tests build on one another. */
 describeInLab('a damaged backup never gives exit code 0', () => {

@@ -7,7 +7,7 @@ import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { expectRelease, goesBack } from './release.ts';
 
-const [older, newer] = storyReleases('4.1.8', '4.1.9');
+const [older, newer] = storyReleases();
 
 /** Each BE misses writes while it restarts, and must get them before the next one may stop. */
 describeInLab('a change of the StarRocks version while a client writes', () => {

@@ -13,6 +13,7 @@ import { type ClusterOptions, clusterYaml } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 
+/** The sample cluster of version 0.1.0 had this release. */
 const version = storyRelease('3.3.18');
 const PROGRAM = '.github/actions/deploy/dist/index.cjs';
 

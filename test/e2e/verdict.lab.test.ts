@@ -12,7 +12,7 @@ import { epilogue } from './epilogue.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
-const [older, newer] = storyReleases('4.1.8', '4.1.9');
+const [older, newer] = storyReleases();
 
 const LAYOUT =
   '(id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3 PROPERTIES ("replication_num" = "3")';

@@ -15,7 +15,7 @@ const KEYSTORE = '/etc/starrocks/keystore.p12';
 /** Three machines, with a small disk each for metadata and data. Each trouble ends as its advice says. */
 describeInLab('the health checks of a running cluster', () => {
   let cluster: LabCluster;
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, own => {
+  inOwnLab({ machines: 3, version: storyRelease() }, own => {
     cluster = own;
   });
 

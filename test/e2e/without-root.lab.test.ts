@@ -7,7 +7,7 @@ import { importStarRocks } from '../lab/starrocks-images.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('3.3.18');
+const version = storyRelease();
 
 describeInLab('StarRocks as a non-root user (`run_as`)', () => {
   let lab: Lab;

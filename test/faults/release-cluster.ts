@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { killedAt } from '../e2e/killed-runner.ts';
 import { Project } from '../e2e/project.ts';
+import { AS_DECLARED } from '../e2e/result-sentences.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 
 /** Each newest patch of two neighbouring series; 4.1.9 is the first to which 4.2 may go back. */
@@ -76,7 +77,7 @@ export class ReleaseCluster {
     return killedAt(this.project, line).then(
       () => true,
       (error: Error) => {
-        if (/ is as declared\. /.test(error.message)) return false;
+        if (error.message.includes(` ${AS_DECLARED}. `)) return false;
         throw error;
       },
     );

@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { lockedKey } from '../e2e/locked-key.ts';
+import { AS_DECLARED } from '../e2e/result-sentences.ts';
 import { formsOf, keyForms } from '../e2e/secret-forms.ts';
 import { GitHubServer } from '../github/server.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -9,7 +11,7 @@ import { importStarRocks } from '../lab/starrocks-images.ts';
 import { processTable } from '../process-table.ts';
 import { GITHUB_TOKEN, hasTools, ILL_NAMED, type Ran, Repository, tools } from './act.ts';
 
-const version = '3.3.18';
+const version = RECOMMENDED_RELEASE;
 /** Contains characters that base64 and URLs write differently. */
 const PASSWORD = 'marked+password/with=signs';
 const PASSPHRASE = 'marked+phrase/of=the-key';
@@ -272,7 +274,7 @@ describeUnderAct('the workflows under a real runner', () => {
   describe('the manually dispatched repair workflow', () => {
     // The other verbs run in earnest below.
     it.each<[string, string, string]>([
-      ['plan', 'converged', 'as declared'],
+      ['plan', 'converged', AS_DECLARED],
       ['drop', 'converged', 'nothing to drop'],
       ['adopt', 'converged', 'nothing to adopt'],
       ['diagnose', 'converged', 'is healthy'],

@@ -32,7 +32,7 @@ const FE_CONF = {
   enable_statistic_collect: false,
 };
 
-const version = storyRelease('4.1.8');
+const version = storyRelease();
 
 /** One real FE and four bookkeepers. Each command is a process of its own, as in a terminal. */
 export class BookkeepingCluster {
