@@ -1,5 +1,6 @@
+import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { LineSplitter } from '#deploy/cli/output.ts';
+import { LineSplitter, writeWithBackpressure } from '#deploy/cli/output.ts';
 
 async function linesOf(...chunks: (string | Buffer)[]): Promise<string[]> {
   const lines: string[] = [];
@@ -18,4 +19,14 @@ it('LineSplitter emits whole lines however the chunks are cut, and a last line w
 it('LineSplitter splits an overlong line at 64,000 characters instead of buffering it', async () => {
   const lines = await linesOf('x'.repeat(100_000), '\n');
   expect(lines.map(({ length }) => length)).toEqual([64_000, 36_000]);
+});
+
+it('writeWithBackpressure leaves no listener on a stream that has drained', async () => {
+  const stream = new PassThrough({ highWaterMark: 1 });
+  const drained = writeWithBackpressure(stream as unknown as NodeJS.WriteStream, 'more than fits');
+  expect(stream.listenerCount('close')).toBe(1);
+
+  stream.resume();
+  await drained;
+  expect([stream.listenerCount('drain'), stream.listenerCount('close')]).toEqual([0, 0]);
 });

@@ -59,8 +59,13 @@ export function writeWithBackpressure(stream: NodeJS.WriteStream, text: string):
   if (pendingDrain !== undefined) return pendingDrain;
 
   const drained = new Promise<void>(resolve => {
-    stream.once('drain', resolve).once('close', resolve);
-  }).then(() => void drainPromises.delete(stream));
+    const endWait = (): void => {
+      stream.off('drain', endWait).off('close', endWait);
+      drainPromises.delete(stream);
+      resolve();
+    };
+    stream.on('drain', endWait).on('close', endWait);
+  });
   drainPromises.set(stream, drained);
   return drained;
 }
