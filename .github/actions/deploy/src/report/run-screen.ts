@@ -7,7 +7,7 @@ import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { areAllFrontendsDown } from '../diagnose/assessment/machine-states.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
-import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
+import { isOutage } from '../planner/plan/impact.ts';
 import type { Review } from '../planner/review/review.ts';
 import { type Deviation, isAboutHostOf } from '../planner/verify/deviation.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
@@ -338,7 +338,3 @@ const stopsWholeCluster = ({ mode, waves }: Pick<RunReport, 'mode' | 'waves'>): 
 
 const causesOutage = (waves: readonly WaveReport[]): boolean =>
   waves.some(({ impact }) => impact !== null && isOutage(impact));
-
-const isOutage = ({ quorum, replicas }: WaveAvailabilityImpact): boolean =>
-  (quorum !== null && quorum.up < quorum.needed) ||
-  (replicas !== null && replicas.away > 0 && replicas.left === 0 && replicas.tables === undefined);

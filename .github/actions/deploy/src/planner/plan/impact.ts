@@ -52,6 +52,11 @@ export interface WaveAvailabilityImpact {
   readonly clients: readonly string[];
 }
 
+/** Whether a wave takes the quorum, or the last replica of tables with the default number of replicas. */
+export const isOutage = ({ quorum, replicas }: WaveAvailabilityImpact): boolean =>
+  (quorum !== null && quorum.up < quorum.needed) ||
+  (replicas !== null && replicas.away > 0 && replicas.left === 0 && replicas.tables === undefined);
+
 /** Returns one impact for each wave, computed from the world at the start of that wave. */
 export function availabilityImpactPerWave(
   desired: ClusterJson,
