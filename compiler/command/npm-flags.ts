@@ -61,7 +61,7 @@ export function restoreFlagsSwallowedByNpm(
       else restored.push(...optionWords);
     }
 
-    if (isConfigured && name === 'dry-run')
+    if (isConfigured && name === 'dry-run' && option !== undefined)
       process.stderr.write(
         `dry-run=true is set in npm's configuration, so nothing is changed. To run for real, add --no-dry-run\n`,
       );

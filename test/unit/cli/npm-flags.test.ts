@@ -119,6 +119,14 @@ describe('flags that npm swallowed because `--` was missing', () => {
     expect(() => words({ npm_config_yes: 'true' }, { typed: ['exec', 'apt', 'upgrade'] })).toThrow('Nothing was done');
   });
 
+  it('do not promise a dry run for a command that has none', () => {
+    const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    const restored = words({ npm_config_dry_run: 'true' }, { typed: ['exec', 'uptime'], set: { 'dry-run': true } });
+    const notices = stderr.mock.calls.flat();
+    stderr.mockRestore();
+    expect([restored, notices]).toEqual([['exec', 'uptime'], []]);
+  });
+
   it('are ignored for --yes but honoured for --dry-run if they may come from an npm setting', () => {
     const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     const both = { npm_config_yes: 'true', npm_config_dry_run: 'true' };

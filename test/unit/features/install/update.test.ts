@@ -88,6 +88,15 @@ it("neither init nor update copies this project's guide, security policy or issu
   expect(presentIn(repository)).toEqual([]);
 });
 
+it.each([
+  ['folder', () => join(folder, 'package')],
+  ['git URL', () => `file://${join(folder, 'fresh')}`],
+])('update refuses --sha256 with a %s, which it cannot check', async (_kind, source) => {
+  const { code, said } = await installed(['update', source(), '--sha256', sha256(newer), '--yes']);
+  expect([code, git('status', '--porcelain')]).toEqual([1, '']);
+  expect(said).toContain('--sha256 can check only a tarball or a file');
+});
+
 describe('update in a terminal', () => {
   it('installs the new program, recompiles, and says that a deploy restarts no node', async () => {
     writeFileSync(join(repository, '.github/workflows/drift.yml'), `${read('.github/workflows/drift.yml')}# ours\n`);

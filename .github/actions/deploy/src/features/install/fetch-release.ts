@@ -35,9 +35,18 @@ export async function fetchRelease(
   sha256: string | null,
   env: ProcessEnvironment,
 ): Promise<FetchedRelease> {
-  if (existsSync(source))
-    return statSync(source).isDirectory() ? releaseInFolder(source) : releaseFromFile(source, folder, sha256);
-  if (isGitUrl(source)) return cloneRelease(source, folder);
+  const isLocal = existsSync(source);
+  if (isLocal && !statSync(source).isDirectory()) return releaseFromFile(source, folder, sha256);
+
+  if (isLocal || isGitUrl(source)) {
+    if (sha256 !== null)
+      throw new DeployError({
+        code: 'E_RELEASE',
+        message: '--sha256 can check only a tarball or a file, and not a folder or a git URL.',
+        hint: 'Name the tarball of the release, or leave out --sha256. Nothing was changed.',
+      });
+    return isLocal ? releaseInFolder(source) : cloneRelease(source, folder);
+  }
 
   const location = parseReleaseLocation(source, env);
   if (location === null) throw new NoReleaseError(`${source} is not a folder, file, git URL or GitHub release.`, HINT);
