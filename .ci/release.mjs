@@ -58,12 +58,12 @@ function listedChanges() {
 /** Counts the passed stories of each release of StarRocks, and names all others. Those with the same words share a line. */
 function storyNotes(results) {
   const lines = [...new Set(results.map(({ release }) => release))].flatMap(release => {
-    const own = results.filter(one => one.release === release);
+    const own = results.filter(result => result.release === release);
     const others = own.filter(({ state }) => state !== 'passed');
-    const storiesWith = markdown => others.filter(one => one.markdown === markdown).map(({ story }) => `\`${story}\``);
+    const storiesWith = markdown => others.filter(result => result.markdown === markdown).map(({ story }) => `\`${story}\``);
     return [
       `- **${release}:** ${own.length - others.length} of ${own.length} stories passed.`,
-      ...[...new Set(others.map(({ markdown }) => markdown))].map(one => `  - ${storiesWith(one).join(', ')}: ${one}`),
+      ...[...new Set(others.map(({ markdown }) => markdown))].map(markdown => `  - ${storiesWith(markdown).join(', ')}: ${markdown}`),
     ];
   });
   return ['### Tests on the official images of StarRocks', '', ...lines].join('\n');

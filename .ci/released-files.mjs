@@ -20,11 +20,11 @@ function releasedFiles(releases) {
       throw new Error(`This clone lacks release ${version}, commit ${commit}. Run: git fetch --unshallow`);
     for (const [path, text] of contents(commit)) {
       if (path === 'package.json') manifests.push(JSON.parse(text));
-      if (path === 'README.md') for (const one of text.split(/^(?=## )/m)) chapters.add(digest(one.trim()));
+      if (path === 'README.md') for (const chapter of text.split(/^(?=## )/m)) chapters.add(digest(chapter.trim()));
       files.set(path, new Set([...(files.get(path) ?? []), digest(text)]));
     }
   }
-  const sorted = [...files].sort(([one], [other]) => (one < other ? -1 : 1));
+  const sorted = [...files].sort(([left], [right]) => (left < right ? -1 : 1));
   const digests = Object.fromEntries(sorted.map(([path, all]) => [path, [...all].join(' ')]));
   return `${JSON.stringify({ releases, chapters: [...chapters], manifests, files: digests }, null, 1)}\n`;
 }

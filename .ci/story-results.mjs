@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 
 const MAX_CAUSE_LENGTH = 300;
 
-const sorted = all => [...new Set(all)].sort((one, other) => one.localeCompare(other, 'en', { numeric: true }));
+const sorted = all => [...new Set(all)].sort((left, right) => left.localeCompare(right, 'en', { numeric: true }));
 
 const escaped = text => text.replace(/[&<>`|*_~[\]#@\\]/g, character => `&#${character.charCodeAt(0)};`);
 

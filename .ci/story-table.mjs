@@ -9,9 +9,9 @@ const row = cells => `| ${cells.join(' | ')} |`;
 const table = chosen => [
   row(['story', ...releases]),
   row(['---', ...releases.map(() => '---')]),
-  ...chosen.map(story => row([story, ...results.filter(one => one.story === story).map(({ markdown }) => markdown)])),
+  ...chosen.map(story => row([story, ...results.filter(result => result.story === story).map(({ markdown }) => markdown)])),
 ];
-const unproven = stories.filter(story => results.some(one => one.story === story && one.isUnproven));
+const unproven = stories.filter(story => results.some(result => result.story === story && result.isUnproven));
 const proven = stories.filter(story => !unproven.includes(story));
 console.log(['## Stories on real StarRocks', '', ...(results.length === 0 ? ['No job has left a report.'] : table(proven))].join('\n'));
 if (unproven.length > 0) console.log(['', '### Never passed before, and not needed for a release', '', ...table(unproven)].join('\n'));

@@ -125,7 +125,7 @@ function problemsOf(view: ClusterView, disagreements: readonly Disagreement[]): 
     const { node, release, isDeployed } = first;
     const { image } = node.service;
 
-    const hosts = new Set(sameImage.map(one => one.node.host.address));
+    const hosts = new Set(sameImage.map(disagreement => disagreement.node.host.address));
     const place = `on ${node.host.address}${hosts.size === 1 ? '' : ` and ${hosts.size - 1} more`}`;
     const fact =
       release === null
@@ -191,7 +191,10 @@ export function withCheckedImages(view: ClusterView, decision: PlannerDecision):
     node =>
       wouldGetOtherImage(node) &&
       operations.some(
-        one => one.kind === 'activate' && one.host === node.host.address && one.service === node.service.name,
+        operation =>
+          operation.kind === 'activate' &&
+          operation.host === node.host.address &&
+          operation.service === node.service.name,
       ),
   );
 

@@ -7,15 +7,18 @@ LC_ALL=C
 export LC_ALL
 umask 022
 
-if [ "$5" = skip ] && [ ! -d "$1/state" ]; then exec cat >/dev/null; fi
-folder=$1/state/history/$2
-file=$folder/$3
+deploy_dir=$1 kind=$2 name=$3 bytes=$4 on_new_machine=$5
+if [ "$on_new_machine" = skip ] && [ ! -d "$deploy_dir/state" ]; then exec cat >/dev/null; fi
+
+folder=$deploy_dir/state/history/$kind
+file=$folder/$name
 mkdir -p "$folder" || exit 1
 # A lost connection looks like the end of the input.
-if ! { cat >"$file.new" && [ "$(wc -c <"$file.new")" -eq "$4" ] && mv -f "$file.new" "$file.json"; }; then
+if ! { cat >"$file.new" && [ "$(wc -c <"$file.new")" -eq "$bytes" ] && mv -f "$file.new" "$file.json"; }; then
   rm -f "$file.new"
   exit 1
 fi
+
 # Names begin with the time, so the oldest come first.
 set -- "$folder"/*.json
 while [ $# -gt 50 ]; do
