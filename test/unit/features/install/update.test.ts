@@ -97,6 +97,14 @@ it.each([
   expect(said).toContain('--sha256 can check only a tarball or a file');
 });
 
+it('update succeeds in a folder of init that is not yet a git repository', async () => {
+  rmSync(join(repository, '.git'), { recursive: true });
+  const { code, said } = await installed(['update', newer, '--yes']);
+  expect(code, said).toBe(0);
+  expect(said).toContain('Nothing is committed yet');
+  expect((await installed(['--version'])).said).toBe(`${NEXT}\n`);
+});
+
 describe('update in a terminal', () => {
   it('installs the new program, recompiles, and says that a deploy restarts no node', async () => {
     writeFileSync(join(repository, '.github/workflows/drift.yml'), `${read('.github/workflows/drift.yml')}# ours\n`);

@@ -166,6 +166,10 @@ async function readReleaseFiles(program: string, folder: string): Promise<Progra
 export async function runReviewCommandOfNewRelease(
   program: string,
 ): Promise<{ readonly output: string; readonly isDeployRefused: boolean }> {
+  const head = await runProgram('git', ['rev-parse', '--verify', '--quiet', 'HEAD']);
+  if (head.exitCode !== 0)
+    return { output: 'Nothing is committed yet, so there is no earlier state to compare.', isDeployRefused: false };
+
   const { exitCode, stdout, stderr } = await runOtherRelease(program, ['review']);
   return { output: (stdout + stderr).trimEnd(), isDeployRefused: exitCode === 1 };
 }
