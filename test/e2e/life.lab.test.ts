@@ -25,9 +25,11 @@ import { countersOfBeRestart } from './expected-exchanges.ts';
 import { identities } from './identities.ts';
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { NEWEST_RELEASE } from './played-releases.ts';
 import { traced } from './trace.ts';
 
-const version = storyRelease('4.2.0');
+/** Each pull request runs this story, so it keeps the newest series in view. */
+const version = storyRelease(NEWEST_RELEASE);
 
 /** The second machine's BE has this conf until the leader is restarted. */
 const changedBe: ClusterOptions = {

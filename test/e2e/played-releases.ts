@@ -8,5 +8,8 @@ export const [OLDEST_RELEASE = '', SECOND_OLDEST_RELEASE = ''] = RELEASE_SERIES.
   ({ newestPatch }) => newestPatch,
 );
 
+/** The last patch of the newest series that we know. */
+export const NEWEST_RELEASE = RELEASE_SERIES.at(-1)?.newestPatch ?? '';
+
 /** The patch after the recommended release. The stand-in plays it even if StarRocks has not published it. */
 export const NEXT_PATCH = RECOMMENDED_RELEASE.replace(/\d+$/, patch => String(Number(patch) + 1));

@@ -1,6 +1,7 @@
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { OLDEST_RELEASE } from '../e2e/played-releases.ts';
 import type { Sandbox, SandboxHost } from '../sandbox/sandbox.ts';
 import { ask, type Row } from './ask.ts';
 
@@ -42,7 +43,7 @@ const backendOf = (index: number) => (at: number, service: string) => at === ind
 const TIMEOUTS = 'timeouts: { ssh: 60, query: 60, drain: 120, fe_ready: 180, be_ready: 180, lock: 180 }\n';
 
 const base: Omit<Change, 'name'> = {
-  release: '3.3.18',
+  release: OLDEST_RELEASE,
   policy: TIMEOUTS,
   names: firstThree,
   perHost: () => '',

@@ -2,13 +2,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
+import { OLDEST_RELEASE } from '../e2e/played-releases.ts';
 import { Project } from '../e2e/project.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { Cutter } from './cutter.ts';
 import type { Change } from './scenarios.ts';
-
-/** The first release of a sandbox is that of its cluster.yaml. */
-const RELEASE = '3.3.18';
 
 /** The machines of a sandbox with a cutter in front of each, and the clone from which they are deployed. */
 export class Stage {
@@ -32,7 +30,7 @@ export class Stage {
       hosts: machines,
       network,
       first: 11,
-      version: RELEASE,
+      version: OLDEST_RELEASE,
       env: { STANDIN_SPEED: '8', STANDIN_START_MS: '500', STANDIN_TABLETS: '30' },
       tap: address => cutter.tap(address),
     });
@@ -47,7 +45,7 @@ export class Stage {
         host => change.perHost(this.sandbox.hosts.indexOf(host), host),
         this.sandbox.hosts.filter((_host, index) => change.names(index)),
       )
-      .replace(`version: ${RELEASE}`, `version: ${change.release}`);
+      .replace(`version: ${OLDEST_RELEASE}`, `version: ${change.release}`);
     this.project.compile(text);
     this.project.commit(change.name);
     const { cluster, problems } = readClusterJson(readFileSync(join(this.project.generated, 'cluster.json'), 'utf8'));
