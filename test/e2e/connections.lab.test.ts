@@ -58,8 +58,9 @@ describeInLab('a client connection pool that leaks', () => {
     leader = await cluster.leader();
     followers = cluster.hosts.filter(host => host !== leader);
     await fill(leader);
+    // The full FE does not show its blacklist, so nobody can promise that reads and writes work.
     expect(await allCommandsNameTheLimit()).toContain(
-      `takes reads and writes, but the FE on ${leader.address} has no free connection.`,
+      `is degraded: the FE on ${leader.address} has no free connection.`,
     );
   });
 
