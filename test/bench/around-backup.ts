@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
+import { storyRelease } from '../e2e/played-releases.ts';
 import { Project } from '../e2e/project.ts';
 import { query, type Row } from '../faults/ask.ts';
 import { labAvailable } from '../lab/available.ts';
 import { startBackupBucket } from '../lab/backup-bucket.ts';
 import { startLab } from '../lab/lab.ts';
-import { isReal, storyRelease } from '../lab/real-images.ts';
+import { isReal } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 
 /** About 100 bytes each, which do not compress. The stand-in takes a fixed time, whatever a table holds. */

@@ -2,13 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { copyCommand } from '../e2e/copy-command.ts';
+import { storyRelease } from '../e2e/played-releases.ts';
 import { Project } from '../e2e/project.ts';
 import { ask, query } from '../faults/ask.ts';
 import { labAvailable } from '../lab/available.ts';
 import { must } from '../lab/hardship.ts';
 import type { Variables } from '../lab/host.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { median, rounds } from './median.ts';
 

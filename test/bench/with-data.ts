@@ -3,12 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
+import { storyRelease } from '../e2e/played-releases.ts';
 import { Project } from '../e2e/project.ts';
 import { query, type Row } from '../faults/ask.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { isReal, storyRelease } from '../lab/real-images.ts';
+import { isReal } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { timed, waitUntil } from './waits.ts';
 

@@ -6,12 +6,13 @@ import { $ } from 'zx';
 import { KNOWN_HOSTS_FILE } from '#deploy/remote/repository/known-hosts-file.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { imageOf, importStarRocks, KINDS } from '../lab/starrocks-images.ts';
 import { unpackRelease } from '../old-release.ts';
 import { type Cluster, column } from './cluster.ts';
 import { imported } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import type { Project } from './project.ts';
 
 const version = storyRelease();

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { BE_PORT, becomes, closes, laterOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 describeInLab('blacklisting BEs before their restart', () => {
   let cluster: LabCluster;

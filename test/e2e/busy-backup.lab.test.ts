@@ -4,12 +4,13 @@ import type { BackupManifest } from '#deploy/features/backup/decide/manifest.ts'
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { BackupCommands, PATIENT_PLANNER, tableResults } from './backup-commands.ts';
 import { problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 

@@ -2,14 +2,14 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { byHand, mounted } from './by-hand.ts';
 import { column } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
-import { OLDEST_RELEASE } from './played-releases.ts';
+import { OLDEST_RELEASE, storyRelease } from './played-releases.ts';
 
 const version = storyRelease(OLDEST_RELEASE);
 const { run, conf } = byHand(version);

@@ -3,7 +3,6 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { storyReleases } from '../lab/real-images.ts';
 import { importReleases } from '../lab/starrocks-images.ts';
 import { importProxies, PROXY_PROGRAMS } from '../lab/tool-images.ts';
 import { byHand, mounted } from './by-hand.ts';
@@ -11,6 +10,7 @@ import { becomes, column } from './cluster.ts';
 import { expectWhole } from './first.ts';
 import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { describeWith } from './with-programs.ts';
 
 const [version, next] = storyReleases();

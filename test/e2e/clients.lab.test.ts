@@ -2,7 +2,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { blockVrrp, holdersOf, must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { importProxies, PROXY_PROGRAMS } from '../lab/tool-images.ts';
 import { PATIENT_PLANNER } from './backup-commands.ts';
@@ -10,6 +9,7 @@ import { isServed, type Place, withClients } from './client-stream.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { describeWith } from './with-programs.ts';
 import { CLIENT_DATABASE } from './writing-client.ts';
 

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { $ } from 'zx';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { becomes, column } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const NODES = 'starrocks-fe starrocks-be';
 /** Outside of deploy_dir, so that the hint has to name it. */

@@ -4,10 +4,10 @@ import { afterAll, expect, it } from 'vitest';
 import { runResultSentence } from '#deploy/report/verdict.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { problemsOf, QUERY_PORT, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const LIMIT = 50;
 

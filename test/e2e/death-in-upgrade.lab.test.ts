@@ -3,10 +3,11 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { isReal, patience, storyReleases } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { becomes, column, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { expectRelease, releaseOf } from './release.ts';
 
 const [older, newer] = storyReleases();

@@ -7,10 +7,11 @@ import type { checkAsJson } from '#deploy/diagnose/machine-checks.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { freeze, must, showDockerDiskAsFull, silenceNameServers } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { becomes, type Cluster, codesOf, opens } from './cluster.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 

@@ -3,11 +3,12 @@ import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { isReal, storyRelease } from '../lab/real-images.ts';
+import { isReal } from '../lab/real-images.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const TWO_DISKS = { be: { storage: [{ path: '/data/disk1' }, { path: '/data/disk2' }] } };
 

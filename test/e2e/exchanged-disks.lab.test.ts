@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const BACKENDS = ['starrocks-be', 'starrocks-be-1'];
 

@@ -5,7 +5,7 @@ import { observed } from '../faults/lab-sample.ts';
 import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
 import { setAhead } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { isReal, patience, storyRelease } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { silentWay, slowWay } from '../lab/way.ts';
 import { independentTests } from '../story-runner.ts';
 import {
@@ -24,6 +24,7 @@ import { epilogue } from './epilogue.ts';
 import { requestsOfBeRestart } from './expected-exchanges.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 const there = '/opt/starrocks-ha';

@@ -6,12 +6,13 @@ import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { allowOnly, type Rule, rulesOfReadme, type Tried, triedConnections } from '../lab/firewall.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { isReal, patience, storyRelease } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { Cluster, column, problemsOf } from './cluster.ts';
 import { runIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 const ROWS = 60;

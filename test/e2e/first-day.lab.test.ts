@@ -5,12 +5,12 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseDocument } from 'yaml';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab, users } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { program } from '../program.ts';
 import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
+import { storyRelease } from './played-releases.ts';
 import { allNodesRun } from './result-sentences.ts';
 
 const version = storyRelease();

@@ -2,7 +2,6 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, type LabOptions, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { independentTests } from '../story-runner.ts';
 import { uutils, withoutUutils } from '../unit/remote/machine/uutils.ts';
@@ -10,7 +9,7 @@ import { Cluster, codesOf } from './cluster.ts';
 import { expectWhole, startByHand } from './first.ts';
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
-import { OLDEST_RELEASE } from './played-releases.ts';
+import { OLDEST_RELEASE, storyRelease } from './played-releases.ts';
 
 const version = storyRelease(OLDEST_RELEASE);
 const PASSWORD = 'a long "secret" \\ of root';

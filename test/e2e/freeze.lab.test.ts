@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { storyReleases } from '../lab/real-images.ts';
 import { becomes, column, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { releaseOf } from './release.ts';
 
 const [older, newer] = storyReleases();

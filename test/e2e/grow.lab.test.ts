@@ -1,10 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { runIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { SURVIVES } from './epilogue-predictions.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const SPREAD = 'DISTRIBUTED BY HASH (id) BUCKETS 2';
 const HALVES = 'PARTITION p1 VALUES LESS THAN ("11"), PARTITION p2 VALUES LESS THAN ("100")';

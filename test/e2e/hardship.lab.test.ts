@@ -12,13 +12,13 @@ import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { cutOff, delayPackets, freeze, losePackets, type Relief, replace, setAhead } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { program } from '../program.ts';
 import { codesOf, titlesOf } from './cluster.ts';
 import type { Named } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 

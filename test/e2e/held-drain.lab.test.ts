@@ -2,10 +2,11 @@ import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { becomes, column } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 /** Four machines have a BE, and the first has the only FE. Each test follows the cure that `status` prints. */
 describeInLab('a drain that a prepared transaction and a colocated table hold', () => {

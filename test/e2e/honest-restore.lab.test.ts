@@ -2,10 +2,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { BackupCommands, type Ended, PATIENT_PLANNER, tableResults } from './backup-commands.ts';
 import { becomes, Cluster, codesOf } from './cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 

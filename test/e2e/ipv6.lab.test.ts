@@ -2,7 +2,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { holdersOf, must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { importProxies, importTools, PROXY_PROGRAMS } from '../lab/tool-images.ts';
 import { byHand, mounted } from './by-hand.ts';
@@ -12,6 +11,7 @@ import { epilogue } from './epilogue.ts';
 import { expectWhole } from './first.ts';
 import { imported } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { describeWith } from './with-programs.ts';
 
 const version = storyRelease();

@@ -5,7 +5,7 @@ import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { isReal, storyReleases } from '../lab/real-images.ts';
+import { isReal } from '../lab/real-images.ts';
 import { importReleases, QUICK } from '../lab/starrocks-images.ts';
 import { independentTests } from '../story-runner.ts';
 import { BackupCommands, PATIENT_PLANNER } from './backup-commands.ts';
@@ -13,6 +13,7 @@ import { becomes, codesOf, column, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { KafkaShop } from './kafka-shop.ts';
 import { LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { advisedRecoveryOf, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
 
 const [version, next] = storyReleases();

@@ -6,11 +6,12 @@ import { outcomeOfRun } from '#deploy/report/audit-record.ts';
 import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { isReal, storyReleases } from '../lab/real-images.ts';
+import { isReal } from '../lab/real-images.ts';
 import { becomes } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { expectRelease } from './release.ts';
 
 const [older, newer] = storyReleases();

@@ -3,10 +3,11 @@ import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { becomes, codesOf, column, problemsOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { advisedRecoveryOf, HOME, META, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
 
 const STORAGE = `${HOME}/data/be/storage`;

@@ -3,10 +3,11 @@ import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { isReal, patience, storyRelease } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { becomes, column } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 describeInLab('tablets that are down to their last replica', () => {
   let cluster: LabCluster;

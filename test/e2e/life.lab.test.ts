@@ -5,7 +5,6 @@ import { ask } from '../faults/ask.ts';
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab, users } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import {
   becomes,
@@ -25,7 +24,7 @@ import { countersOfBeRestart } from './expected-exchanges.ts';
 import { identities } from './identities.ts';
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
-import { NEWEST_RELEASE } from './played-releases.ts';
+import { NEWEST_RELEASE, storyRelease } from './played-releases.ts';
 import { traced } from './trace.ts';
 
 /** Each pull request runs this story, so it keeps the newest series in view. */

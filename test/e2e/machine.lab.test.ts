@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import type { Problem } from '#deploy/base/error.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { independentTests } from '../story-runner.ts';
 import { codesOf, column, problemsOf } from './cluster.ts';
@@ -13,6 +13,7 @@ import { epilogue } from './epilogue.ts';
 import { copyByHand } from './first.ts';
 import { imported } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { becomes, codesOf, column, laterOf, type Machine, problemsOf, titlesOf } from './cluster.ts';
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
 const ON_DISK = { host: () => ({ be: { storage: [{ path: '/data1/be' }] }, folders: { fe_meta: '/data1/fe/meta' } }) };

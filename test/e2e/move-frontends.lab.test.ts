@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { column } from './cluster.ts';
 import type { Named } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 /** Root has a password, so no new FE can register itself. Each test continues from the one before. */
 describeInLab('FEs that move to other machines', () => {

@@ -6,13 +6,13 @@ import { $ } from 'zx';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
 import { runOldVersion } from './adoption.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { Project } from './project.ts';
 
 const version = storyRelease();

@@ -10,13 +10,14 @@ import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type LabHost, users } from '../lab/lab.ts';
-import { isReal, patience, storyRelease } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { PATIENT_PLANNER } from './backup-commands.ts';
 import { column, problemsOf } from './cluster.ts';
 import { type Clone, outputIn, runIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { allRowsOf } from './writing-client.ts';
 
 const CHECK = 'folders are closed to other accounts';

@@ -5,7 +5,6 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { hasRelease, PREVIOUS_VERSION, unpackRelease } from '../old-release.ts';
 import { PATIENT_PLANNER } from './backup-commands.ts';
 import { column } from './cluster.ts';
@@ -13,6 +12,7 @@ import { clusterYaml } from './cluster-yaml.ts';
 import { outputIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { allRowsOf } from './writing-client.ts';
 
 const version = storyRelease();

@@ -3,11 +3,11 @@ import { $ } from 'zx';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { codesOf, problemsOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { HOME, repairIn } from './recovery-commands.ts';
 
 const version = storyRelease();

@@ -6,10 +6,11 @@ import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { becomes, codesOf, column, problemsOf, titlesOf } from './cluster.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { advisedRecoveryOf, commandIn, HOME, META, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
 import { CLIENT_DATABASE } from './writing-client.ts';
 

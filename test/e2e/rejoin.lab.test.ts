@@ -3,11 +3,12 @@ import { $ } from 'zx';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { program } from '../program.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { CLIENT_DATABASE } from './writing-client.ts';
 
 const META = '/opt/starrocks-ha/data/fe/meta';

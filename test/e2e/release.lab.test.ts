@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { storyReleases } from '../lab/real-images.ts';
 import { independentTests } from '../story-runner.ts';
 import { BE_PORT, opens, outcomesOf, problemsOf, QUERY_PORT, titlesOf, watched } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { expectRelease, releaseOf, switches } from './release.ts';
 
 const [older, newer] = storyReleases('3.4.10', '3.5.12');

@@ -3,11 +3,12 @@ import { parse } from 'yaml';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { becomes } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { imported } from './imported.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 /** Three machines have an FE and a BE. Each test continues from the one before, and none restarts a node. */
 describeInLab('a deploy of live settings and global variables', () => {

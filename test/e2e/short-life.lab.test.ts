@@ -2,11 +2,11 @@ import { afterAll, expect, it } from 'vitest';
 import { lowestDowngradeTarget } from '#compiler/releases/upgrade-path.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { storyReleases } from '../lab/real-images.ts';
 import { BackupCommands, PATIENT_PLANNER } from './backup-commands.ts';
 import { column, problemsOf, watched } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { expectRelease } from './release.ts';
 import { allRowsOf } from './writing-client.ts';
 

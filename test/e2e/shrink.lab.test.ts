@@ -2,11 +2,12 @@ import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { column } from './cluster.ts';
 import type { Named } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 /** Three machines have an FE and a BE, and a fourth has only a BE. Each test continues from the one before. */
 describeInLab('a cluster that gets smaller', () => {

@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { patience, storyReleases } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { becomes } from './cluster.ts';
 import { outputIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { formsOf } from './secret-forms.ts';
 
 const [older, newer] = storyReleases();

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
-import { storyRelease } from '../lab/real-images.ts';
 import { becomes, codesOf, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 import { commandIn, HOME, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
 
 describeInLab('the machine of the only FE comes back from a snapshot, and its BE has newer writes', () => {

@@ -4,9 +4,10 @@ import { partsThatProgramReads } from '../contract/parts-read.ts';
 import { asText, RECORDED_RELEASE, readRecord, writeRecord } from '../contract/record.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { isReal, isRecording, storyRelease } from '../lab/real-images.ts';
+import { isReal, isRecording } from '../lab/real-images.ts';
 import { importStandIn, importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease(RECORDED_RELEASE);
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { lowestDowngradeTarget } from '#compiler/releases/upgrade-path.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { storyReleases } from '../lab/real-images.ts';
 import { titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { expectRelease, goesBack } from './release.ts';
 
 const [older, newer] = storyReleases();

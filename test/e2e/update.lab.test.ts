@@ -5,13 +5,14 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { hasRelease, type OldRelease, unpackRelease } from '../old-release.ts';
 import { independentTests } from '../story-runner.ts';
 import { type ClusterOptions, clusterYaml } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 /** The sample cluster of version 0.1.0 had this release. */
 const version = storyRelease('3.3.18');

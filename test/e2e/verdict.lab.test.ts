@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyReleases } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { type Claim, readScreen } from '../worlds/words/reading.ts';
 import type { Result } from '../worlds/words/truth.ts';
 import { BE_PORT, becomes, closes } from './cluster.ts';
@@ -11,6 +11,7 @@ import { outputIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 
 const [older, newer] = storyReleases();
 

@@ -2,10 +2,11 @@ import { expect, it, vi } from 'vitest';
 import { metadataObstacle } from '#compiler/releases/upgrade-path.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyReleases } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { becomes, codesOf, problemsOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyReleases } from './played-releases.ts';
 import { expectRelease, releaseOf } from './release.ts';
 
 /** 4.0.4 cannot load an image of the metadata that 4.1 has written. */

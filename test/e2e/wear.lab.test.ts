@@ -5,10 +5,11 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { isReal, storyRelease } from '../lab/real-images.ts';
+import { isReal } from '../lab/real-images.ts';
 import { becomes, QUERY_PORT } from './cluster.ts';
 import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
 
 const KEYSTORE = '/etc/starrocks/keystore.p12';
 

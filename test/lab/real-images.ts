@@ -1,7 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
-import { NEXT_PATCH } from '../e2e/played-releases.ts';
 
 export type Kind = 'fe' | 'be';
 
@@ -40,19 +38,6 @@ export function realImage(kind: Kind, release: string): { readonly root: string;
   const root = run === null ? null : unpackedAt(run.folder, release, kind);
   if (root === null || !existsSync(root)) throw new Error(`This run has no real image of ${release}.`);
   return { root, config: JSON.parse(readFileSync(`${root}.json`, 'utf8')) };
-}
-
-/** Returns the release of a story: that of the real images, or else the one that the stand-in shall play. */
-export const storyRelease = (played: string = RECOMMENDED_RELEASE): string => run?.release ?? played;
-
-/** The same for a story that changes the release. Throws if the run has real images of only one. */
-export function storyReleases(
-  older: string = RECOMMENDED_RELEASE,
-  newer: string = NEXT_PATCH,
-): readonly [older: string, newer: string] {
-  if (run === null) return [older, newer];
-  if (run.next === null) throw new Error('This story changes the release: name the second one with --next.');
-  return [run.release, run.next];
 }
 
 /** Returns the one or two releases of the real images, or else those that the stand-in shall play. */
