@@ -123,11 +123,12 @@ export class Cluster<Host extends Machine = Machine> {
 
   /** Waits until all declared nodes are registered and work, because returning nodes take a moment. */
   async settles(): Promise<void> {
-    const ails = async () => {
+    const faults = async () => {
       const { outcome, findings } = await this.run('status');
-      return outcome === 'failed' || findings.some(({ kind, severity }) => severity === 'error' || kind === 'missing');
+      const errors = findings.filter(({ kind, severity }) => severity === 'error' || kind === 'missing');
+      return { hasFailed: outcome === 'failed', errors: errors.map(({ message }) => message) };
     };
-    await becomes(ails, false);
+    await becomes(faults, { hasFailed: false, errors: [] });
   }
 
   /** Waits until a leader answers and all machines and FEs are back. */
