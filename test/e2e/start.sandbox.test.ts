@@ -184,8 +184,9 @@ describe('the demo sandbox of `npm start`', () => {
         readFileSync('.github/actions/deploy/src/remote/machine/observation/observe.sh', 'utf8'),
       ) ?? [];
     const sandbox = await Sandbox.start({ hosts: 1, network, hidesOthers: true });
-    const found = async (more: string) =>
-      (await sandbox.host(0).run(`echo com.starrocks.StarRocksFE >process; grep -lE '${more}' process`)).stdout;
+    // With the whole name in this command, the stories beside this one would take its shell for an FE.
+    const write = 'printf com.starrocks.%s StarRocksFE >process';
+    const found = async (more: string) => (await sandbox.host(0).run(`${write}; grep -lE '${more}' process`)).stdout;
     expect([await found(pattern), await found('com.*FE')]).toEqual(['', 'process\n']);
     await sandbox.stop();
   });
