@@ -19,9 +19,12 @@ const holdsReplicas = (be: Backend): boolean => be.kind === 'backend' && be.aliv
 /** Whether this BE could take a replica of some tablet. */
 export const hasRoom = (be: Backend): boolean => holdsReplicas(be) && be.tablets < total;
 
-/** How many replicas each should have: three, or as many as there are BEs, until a client says another number. */
+/** A tablet has at most one replica on a machine, even on one with several BEs (NodeSelector.chooseNodesNoLocReq). */
+const countMachines = (backends: readonly Backend[]): number => new Set(backends.map(({ host }) => host)).size;
+
+/** How many replicas each should have: three, or one on each machine with a BE, until a client says another number. */
 export const mainReplicas = ({ backends, replication_num = 3 }: ClusterState): number =>
-  Math.min(replication_num, backends.filter(be => be.kind === 'backend').length);
+  Math.min(replication_num, countMachines(backends.filter(be => be.kind === 'backend')));
 
 export interface Tablets {
   readonly tablets: number;
@@ -64,7 +67,7 @@ function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
   const hosts = state.backends.filter(holdsReplicas);
   if (cloning(config) && hosts.length > 0) {
     const leaving = state.backends.filter(be => be.tablets > 0 && (be.gone || (be.decommissioned && be.alive)));
-    const wanted = total * Math.min(state.replication_num ?? 3, hosts.length);
+    const wanted = total * Math.min(state.replication_num ?? 3, countMachines(hosts));
     if (state.replication_num !== undefined) forget(counts, [...leaving, ...hosts], sum(state.backends) - wanted);
     // StarRocks lowers the replicas of its own tables to the BEs that stay (getSystemTableExpectedReplicationNum).
     else if (!hasShop)
