@@ -382,6 +382,15 @@ describe("parsing a probe's output", () => {
       expect(() => parseProbeAnswer(questions, stdout.slice(0, length))).toThrow(DeployError);
     }
   });
+
+  it('keeps only the last 200 kB of a log if the machine has sent more', () => {
+    const line = `${'x'.repeat(29_999)}\n`;
+    const stdout = Object.entries({ begin: 'starrocks-ha\n', file: line.repeat(8), end: 'ok\n' })
+      .map(([name, text]) => `${name} ${btoa(text)}\n`)
+      .join('');
+    const { logs } = parseProbeAnswer([{ kind: 'file', logName: 'a/fe.log', path: '/fe.log', lineCount: 8 }], stdout);
+    expect(logs).toEqual([{ name: 'a/fe.log', text: `…\n${line.repeat(6)}` }]);
+  });
 });
 
 describe('probe.sh', () => {

@@ -189,11 +189,16 @@ interface AnswerLine {
   readonly text: string;
 }
 
+/** Only the last so many bytes of an answer count. probe.sh cuts it too, but the `tail` of uutils may keep more. */
+const ANSWER_BYTES = 200_000;
+
+const textOf = (word: string): string => Buffer.from(word, 'base64').subarray(-ANSWER_BYTES).toString('utf8');
+
 /** Returns the lines after `begin`. @throws DeployError E_PROBE unless they are `count` answers and `end` */
 function splitAnswers(stdout: string, count: number): AnswerLine[] {
   const lines = stdout.split('\n').flatMap((line): AnswerLine[] => {
     const [, name, word = ''] = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line) ?? [];
-    return name === undefined ? [] : [{ name, word, text: Buffer.from(word, 'base64').toString('utf8') }];
+    return name === undefined ? [] : [{ name, word, text: textOf(word) }];
   });
 
   const begin = lines.findIndex(line => line.name === 'begin' && line.text === 'starrocks-ha\n');
@@ -210,9 +215,6 @@ function splitAnswers(stdout: string, count: number): AnswerLine[] {
 }
 
 const connectResultOf = (word: string): ConnectResult => CONNECT_RESULTS.find(result => result === word) ?? 'unknown';
-
-/** probe.sh sends only the last so many bytes of an answer. */
-const ANSWER_BYTES = 200_000;
 
 /** A line that has lost its start may have lost the name of a secret. */
 const wholeLines = (log: string): string => (Buffer.byteLength(log) < ANSWER_BYTES ? log : log.replace(/^[^\n]*/, '…'));
