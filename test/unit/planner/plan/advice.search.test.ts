@@ -20,6 +20,13 @@ type Row = FrontendRow | BackendRow;
 const rowsOf = ({ cluster }: World): readonly Row[] =>
   cluster.known ? [...cluster.value.frontends, ...cluster.value.backends] : [];
 
+/** A command for a machine names all its nodes, unless it is limited to the FE. */
+function namesNode(text: string, row: Row): boolean {
+  const { host } = row;
+  const rest = 'heartbeat_port' in row ? text.replaceAll(`--hosts ${host} --service starrocks-fe\``, '') : text;
+  return rest.includes(`${host}:`) || rest.includes(`--hosts ${host} `);
+}
+
 /** What people and other clusters do to the rows and machines that this program looks at. */
 const surprise = fc.record({
   kind: fc.constantFrom('renamed', 'unknown', 'other cluster', 'other port', 'none'),
@@ -70,7 +77,7 @@ it('no advice proposes dropping or draining a live node, unless it was removed f
     seen += texts.length;
     for (const text of texts.filter(one => TAKES_OUT.test(one))) {
       proposals += 1;
-      const hit = alive.find(({ host }) => text.includes(`${host}:`) || text.includes(`--hosts ${host} `));
+      const hit = alive.find(row => namesNode(text, row));
       expect(hit === undefined ? null : text).toBeNull();
     }
     // Of a machine of another cluster, nothing else is said, and nothing of its neighbours.
