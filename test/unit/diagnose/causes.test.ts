@@ -925,14 +925,6 @@ describe('a machine', () => {
   });
 });
 
-it.each([
-  [false, /^Stop the FE with the other port, remove its row /],
-  [true, /^An FE's edit_log_port is part of its identity/],
-])('advises to drop an FE with another port only if it is dead (alive: %s)', (alive, todo) => {
-  const found = diagnosed(FE, { row: { edit_log_port: 9011, alive } }).find(({ code }) => code === 'D_FE_PORTS_DIFFER');
-  expect(found?.todo).toMatch(todo);
-});
-
 describe('untrusted text from logs and error messages', () => {
   it('is truncated to fit a table cell', () => {
     const [one] = diagnosed(BE, { row: { err_msg: `Unmatched token ${'x'.repeat(100_000)}` } });

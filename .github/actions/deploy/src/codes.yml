@@ -881,7 +881,7 @@ diagnoses:
       also: D_LEADER_NOT_UP
     D_FE_PORTS_DIFFER:
       means: "The FEs have different ports."
-      do: "If the FE with the other port is dead, stop it, `drop` it, and deploy."
+      do: "If the majority can spare the FE with the other port, stop it, `drop` it, and deploy."
     D_HEALTH:
       means: "A health check has failed."
       do: "See [its entry](health-checks.md)."

@@ -35,13 +35,13 @@ import {
   lacksData,
 } from '../planner/world/nodes/node-state.ts';
 import { isComputeService } from '../planner/world/nodes/placement.ts';
-import { undeclaredMembers } from '../planner/world/nodes/unmatched-members.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from '../planner/world/refusal.ts';
 import { SKIP_UNKNOWN_ENTRIES } from '../planner/world/settings/journal-skipping.ts';
 import { REPLACE_ADOPTED_CONTAINER } from '../planner/world/settings/overwritten-files.ts';
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
+import { adviceForOtherPort } from './other-port.ts';
 import {
   adviceToPatch,
   adviceWithoutLeader,
@@ -132,18 +132,6 @@ const startEmpty = ({ node }: NodeEvidence): RemedyPhrase =>
 
 const keepsSomeData = ({ node: { machine, service } }: NodeEvidence): boolean =>
   machine?.be[service.name]?.storage === 'partial';
-
-/** The majority may need a live FE. Where one is involved, the advice is that of the deploy's refusal, which stops no node. */
-function adviceForOtherPort({ view, node }: NodeEvidence): Advice {
-  const withOtherPort = undeclaredMembers(view).filter(
-    ({ row }) => 'edit_log_port' in row && row.edit_log_port !== view.desired.fe_ports.edit_log_port,
-  );
-  const isNodeAlive = view.rows?.frontends.some(row => row.alive && row.host === node.host.address) === true;
-  const refused = withOtherPort.find(({ row }) => row.alive || isNodeAlive);
-  if (refused !== undefined) return refused;
-
-  return way`${byHand('stop-container', 'stop the FE with the other port')}, remove its row with ${command('drop', {}, { reason: 'port' })}, and ${RUN_DEPLOY}.`;
-}
 
 /** A deploy only waits for a container that runs, so the node must stop before it gets the compiled files back. */
 const editedFilesAdvice = ({ node }: NodeEvidence): Advice =>
