@@ -57,10 +57,16 @@ describe('an FE with another edit_log_port', () => {
     expect(adviceIn(world)).toEqual([expect.stringContaining('by writing `edit_log_port: 9011`')]);
   });
 
+  it('needs a new cluster if no port has a majority', () => {
+    const third = { ...RUNS_WITH_OTHER_PORT, row: { edit_log_port: 9012, alive: true } };
+    const world = worldWith(THIRD, third, worldWith(FE, RUNS_WITH_OTHER_PORT));
+    expect(adviceIn(world)).toEqual([expect.stringMatching(/^No port has a majority/)]);
+  });
+
   it('only loses its row if it is dead beside a live FE of the same machine', () => {
     const unhealthy = worldWith(FE, { row: { alive: true }, container: { health: 'unhealthy' } });
     expect(adviceIn(withFurtherRow(unhealthy, { alive: false }))).toEqual([
-      expect.stringMatching(/^Stop the FE with the other port, and remove its row with `[^`]*drop[^`]*`\.$/),
+      expect.stringMatching(/^The FE with the other port is dead: remove its row with `[^`]*drop[^`]*`\.$/),
     ]);
   });
 

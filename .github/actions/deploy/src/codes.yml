@@ -111,7 +111,7 @@ plan:
       do: "Start more BEs first."
     E_STILL_RUNS:
       means: "You ran `drop` for a node that is still running."
-      do: "Stop its process, and run `drop` again."
+      do: "Stop its process if the cluster can spare it, and run `drop` again."
     E_STORAGE_LOST:
       means: "A data folder, such as a BE's storage, had data and is empty now."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."

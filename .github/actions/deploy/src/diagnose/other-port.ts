@@ -1,11 +1,11 @@
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, byHand, command, waiting, way } from '#compiler/health/way-out.ts';
-import { allFrontends, type ClusterView } from '../planner/world/cluster-view.ts';
+import { type Advice, byHand, command, manualWay, waiting, way } from '#compiler/health/way-out.ts';
+import type { ClusterView } from '../planner/world/cluster-view.ts';
 import { memberEndpoint } from '../planner/world/nodes/member-rows.ts';
 import { isShownAlive } from '../planner/world/nodes/member-state.ts';
 import { RUN_DEPLOY } from '../planner/world/nodes/node-advice.ts';
 import { isAnswering } from '../planner/world/nodes/node-state.ts';
-import { quorumOf, quorumOfRows } from '../planner/world/nodes/quorum.ts';
+import { canSpareFrontends, quorumOfRows } from '../planner/world/nodes/quorum.ts';
 import type { FrontendRow } from '../planner/world/nodes/status-rows.ts';
 import { otherEditLogPort } from '../planner/world/nodes/unmatched-members.ts';
 import type { NodeEvidence } from './evidence.ts';
@@ -13,6 +13,9 @@ import type { NodeEvidence } from './evidence.ts';
 const STOP_IT = byHand('stop-container', 'stop the FE with the other port');
 const DROP_ITS_ROW = command('drop', {}, { reason: 'port' });
 const LOOK_AGAIN = waiting('look again');
+const NO_COMMON_PORT = manualWay(
+  'No port has a majority of the followers. Deploy a new cluster, and move the data with BACKUP and RESTORE.',
+);
 
 /**
  * Returns the next step towards one edit_log_port for all FEs. A running FE is to stop only if the others keep their
@@ -23,23 +26,23 @@ export function adviceForOtherPort({ view, node }: NodeEvidence): Advice {
   const hasDeclaredPort = (row: FrontendRow): boolean => row.edit_log_port === view.desired.fe_ports.edit_log_port;
   const running = rows.filter(row => !hasDeclaredPort(row) && isRunning(view, row));
 
-  const [first] = running;
-  if (first === undefined) {
+  if (running.length === 0) {
     return isShownAlive(node.row)
-      ? way`${STOP_IT}, and remove its row with ${DROP_ITS_ROW}.`
+      ? way`The FE with the other port is dead: remove its row with ${DROP_ITS_ROW}.`
       : way`${STOP_IT}, remove its row with ${DROP_ITS_ROW}, and ${RUN_DEPLOY}.`;
   }
 
   const endpoints = joinWithAnd(running.map(memberEndpoint));
-  const runningNodes = allFrontends(view).filter(({ row }) => running.some(candidate => candidate === row));
-  const quorumOfOthers = quorumOf(view).without(...runningNodes);
-  if (quorumOfOthers.holdsWith('fit'))
+  if (canSpareFrontends(view, running))
     return way`The other FEs keep their majority: ${byHand('stop-container', `stop ${endpoints} by hand`)}, and ${LOOK_AGAIN}.`;
 
-  if (quorumOfRows(rows, hasDeclaredPort).holdsWith('possible'))
-    return way`Keep ${endpoints} running for the majority. ${byHand('other', 'Repair the other FEs first')}, and ${LOOK_AGAIN}.`;
+  const ofMajority = rows.find(({ edit_log_port: port }) =>
+    quorumOfRows(rows, row => row.edit_log_port === port).holdsWith('possible'),
+  );
+  if (ofMajority === undefined) return NO_COMMON_PORT;
+  if (!hasDeclaredPort(ofMajority)) return otherEditLogPort(view, ofMajority);
 
-  return otherEditLogPort(view, first);
+  return way`Keep ${endpoints} running for the majority. ${byHand('other', 'Repair the other FEs first')}, and ${LOOK_AGAIN}.`;
 }
 
 /** A row with another port belongs to no declared node, but the FE of its machine may answer. */

@@ -160,6 +160,19 @@ describe('drop', () => {
     ]);
   });
 
+  it.each([
+    ['10.0.0.4', 'E_LEADER'],
+    ['10.0.0.1', 'E_STILL_RUNS'],
+  ])('advises to stop a running FE only if the others keep their majority (leader %s)', (leader, code) => {
+    const hintIn = (world: World) =>
+      makePlan(desired, world, request('drop')).problems.find(problem => problem.code === code)?.hint;
+    const healthy = withNewLeader(left(), leader);
+    const degraded = withFrontends(healthy, host => host === '10.0.0.3', { alive: false });
+
+    expect(hintIn(healthy)).toMatch(/^Stop its process/);
+    expect(hintIn(degraded)).toMatch(/^The majority needs it now, so repair or add other followers first\. Only then/);
+  });
+
   it.each<[string, string, (world: World) => World]>([
     ['the leader', 'E_LEADER', world => withNewLeader(world, '10.0.0.4')],
     ['an FE that still runs', 'E_STILL_RUNS', world => world],

@@ -41,7 +41,7 @@ import {
   isRunningOrRestarting,
 } from '../../world/nodes/node-state.ts';
 import { backendsNounOf, nodeNounOf } from '../../world/nodes/placement.ts';
-import { quorumOf } from '../../world/nodes/quorum.ts';
+import { canSpareFrontends, quorumOf } from '../../world/nodes/quorum.ts';
 import type { BackendRow, FrontendRow } from '../../world/nodes/status-rows.ts';
 import { machineAddressOfMember, membersRegisteredByHostName } from '../../world/nodes/unmatched-members.ts';
 import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
@@ -341,20 +341,22 @@ function declaredHostProblems(view: ClusterView, undeclaredRows: readonly (Front
 }
 
 const STOP_PROCESS = byHand('stop-container', 'stop its process');
+const STOP_PROCESS_LATER = phrase`the majority needs it now, so repair or add other followers first. Only then ${STOP_PROCESS}`;
 const DROP_AGAIN = worded({ run: 'again' }, 'run drop again');
 
 function frontendDropProblems(view: ClusterView, row: FrontendRow): Refusal[] {
   const endpoint = memberEndpoint(row);
+  const stop = canSpareFrontends(view, [row]) ? STOP_PROCESS : STOP_PROCESS_LATER;
 
   if (row.host === view.rows?.leader) {
     const message = `The FE ${endpoint} is the leader, so it cannot be dropped.`;
-    const advice = way`${STOP_PROCESS}, so that another FE is elected, and ${DROP_AGAIN}.`;
+    const advice = way`${stop}, so that another FE is elected, and ${DROP_AGAIN}.`;
     return [planProblem('E_LEADER', row.host, message, advice)];
   }
 
   if (isShownAlive(row)) {
     const message = `The FE ${endpoint} still runs. If it is dropped now, it keeps answering from old metadata.`;
-    const advice = way`${STOP_PROCESS} on that machine, and ${DROP_AGAIN}.`;
+    const advice = way`${stop} on that machine, and ${DROP_AGAIN}.`;
     return [planProblem('E_STILL_RUNS', row.host, message, advice)];
   }
 

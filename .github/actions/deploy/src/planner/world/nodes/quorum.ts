@@ -94,6 +94,15 @@ export const quorumOf = memoize((view: ClusterView): Quorum => {
   return hasNamedRoles ? quorumByRoles(view) : quorumByMachines(view);
 });
 
+/** Whether the FEs of these rows may stop: they do not vote, or the other voters make up for them. */
+export function canSpareFrontends(view: ClusterView, rows: readonly FrontendRow[]): boolean {
+  if (!rows.some(isVoter)) return true;
+
+  const nodes = allFrontends(view).filter(({ row }) => row !== null && rows.includes(row));
+  const quorumOfOthers = quorumOf(view).without(...nodes);
+  return quorumOfOthers.holdsWith('fit');
+}
+
 /** Returns the quorum by a leader's rows alone, for code that has no view. `isUp` says which voters may vote. */
 export const quorumOfRows = (rows: readonly FrontendRow[], isUp: (row: FrontendRow) => boolean): Quorum =>
   new Quorum(
