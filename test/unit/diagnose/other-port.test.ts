@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { assessmentFactsOf } from '#deploy/diagnose/assessment/facts-of-view.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { rowsOf } from '../planner/plan/worlds.ts';
@@ -50,6 +53,21 @@ describe('an FE with another edit_log_port', () => {
       const world = { ...worldWith(THIRD, RUNS_WITH_OTHER_PORT, degraded), leaving_hosts: JSON.parse(leaving) };
       expect(adviceIn(world, { ...desired, hosts: desired.hosts.slice(0, 2) })).toEqual(KEEP_IT);
     });
+  });
+
+  it('gets the same advice from a deploy, which never asks for the port of a minority', () => {
+    const world = worldWith(FE, RUNS_WITH_OTHER_PORT);
+    expect(makePlan(desired, world, FULL_DEPLOY).problems).toMatchObject([
+      { code: 'E_FE_PORT_MOVED', hint: adviceIn(world)[0] },
+    ]);
+  });
+
+  it('counts as one FE, and is not advised to register', () => {
+    const world = worldWith(FE, RUNS_WITH_OTHER_PORT);
+    const { frontends } = assessmentFactsOf(readOnlyView(desired, world));
+
+    expect(frontends.map(({ address }) => address)).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
+    expect(diagnoseCluster(desired, world, new Map()).map(({ code }) => code)).not.toContain('D_WAITS_TO_BE_ADDED');
   });
 
   it('gets its port into cluster.yaml if the majority has that port', () => {

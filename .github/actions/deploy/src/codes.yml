@@ -40,7 +40,7 @@ plan:
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     E_FE_PORT_MOVED:
       means: "An FE would get another port, but the ports are part of its identity."
-      do: "Put the old port back. Other ports need a new cluster."
+      do: "Put the port of the majority back. Other ports need a new cluster."
     E_FOREIGN_CLUSTER_ID:
       means: "A node has data of a cluster with another id."
       do: "If nobody needs that data, `rejoin` moves it aside. On a new machine, move it by hand."
@@ -52,7 +52,7 @@ plan:
       do: "Fix the nodes that the message names, and deploy again."
     E_LEADER:
       means: "The leader cannot be dropped, or has not handed its role over."
-      do: "Deploy again when both FEs run. For `drop`, stop the leader first."
+      do: "Deploy again when both FEs run. For `drop`, follow the hint."
     E_MAINTENANCE:
       means: "You ran `reboot` for a machine with `maintenance: true`."
       do: "Reboot it by hand, or remove that line first."
@@ -111,7 +111,7 @@ plan:
       do: "Start more BEs first."
     E_STILL_RUNS:
       means: "You ran `drop` for a node that is still running."
-      do: "Stop its process if the cluster can spare it, and run `drop` again."
+      do: "If a commit has listed it, deploy. Otherwise stop it if the hint says so, and run `drop` again."
     E_STORAGE_LOST:
       means: "A data folder, such as a BE's storage, had data and is empty now."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."

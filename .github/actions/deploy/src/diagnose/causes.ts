@@ -34,6 +34,7 @@ import {
   isRunningWithLostData,
   lacksData,
 } from '../planner/world/nodes/node-state.ts';
+import { adviceForOtherPort, hasRowWithOtherPort } from '../planner/world/nodes/other-port.ts';
 import { isComputeService } from '../planner/world/nodes/placement.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from '../planner/world/refusal.ts';
 import { SKIP_UNKNOWN_ENTRIES } from '../planner/world/settings/journal-skipping.ts';
@@ -41,7 +42,6 @@ import { REPLACE_ADOPTED_CONTAINER } from '../planner/world/settings/overwritten
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
-import { adviceForOtherPort } from './other-port.ts';
 import {
   adviceToPatch,
   adviceWithoutLeader,
@@ -612,7 +612,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
     cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
-    advice: adviceForOtherPort,
+    advice: ({ view }) => adviceForOtherPort(view),
   },
   causeFromCondition(
     CLOCK_MATCHES_FRONTENDS,
@@ -662,7 +662,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: anySymptom(
       stillWaitingLogSymptom(/current node is not added to the group\. please add it first|must register/i),
       ({ node, view }) =>
-        node.row === null && view.rows !== null && isContainerRunning(node)
+        node.row === null && view.rows !== null && isContainerRunning(node) && !hasRowWithOtherPort(view, node)
           ? 'it runs, but has no row in SHOW FRONTENDS or SHOW BACKENDS'
           : null,
     ),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
@@ -9,6 +10,7 @@ import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
+  becomes,
   cluster,
   deployed,
   meets,
@@ -19,6 +21,7 @@ import {
   withFrontends,
   withoutBackends,
   withoutFrontend,
+  withRows,
 } from '../../plan/worlds.ts';
 
 const three = [{}, {}, {}];
@@ -170,7 +173,68 @@ describe('drop', () => {
     const degraded = withFrontends(healthy, host => host === '10.0.0.3', { alive: false });
 
     expect(hintIn(healthy)).toMatch(/^Stop its process/);
-    expect(hintIn(degraded)).toMatch(/^The majority needs it now, so repair or add other followers first\. Only then/);
+    expect(hintIn(degraded)).toMatch(/^The majority needs it now, so keep it running\. Repair or add other followers/);
+  });
+
+  describe('of several running FEs', () => {
+    const adviceFor = (before: ClusterJson, after: ClusterJson, world = becomes(after, before)) =>
+      makePlan(after, world, request('drop', { service: 'starrocks-fe' })).problems.map(({ ways_out }) =>
+        ways_out.flat(),
+      );
+    const STOP = { fix: 'stop-container' };
+    const oneFrontend = cluster([{}, { fe: null }, { fe: null }]);
+
+    it('advises a deploy if the majority can spare each of them, but not all', () => {
+      expect(adviceFor(desired, oneFrontend)).toEqual([[{ run: 'deploy' }], [{ run: 'deploy' }]]);
+    });
+
+    it('advises no stop either if no commit has listed them', () => {
+      const advice = adviceFor(desired, oneFrontend, meets(oneFrontend, deployed(desired)));
+      expect(advice).toHaveLength(2);
+      expect(advice.flat()).not.toContainEqual(STOP);
+      expect(advice[0]).toContainEqual({ edit: 'add-host', host: '10.0.0.2' });
+    });
+
+    it('advises to stop all if the others keep their majority', () => {
+      const advice = adviceFor(cluster([{}, {}, {}, {}, {}]), cluster([{}, {}, {}, { fe: null }, { fe: null }]));
+      expect(advice.map(([first]) => first)).toEqual([STOP, STOP]);
+    });
+  });
+
+  it('counts no BE as one that remains if it drops that BE too', () => {
+    const two = cluster([{}, {}], { default_replication_num: 3 });
+    const drained = { tablet_num: 0, system_decommissioned: true };
+    const before = meets(two, deployed(cluster([{}, {}, { fe: null }, { fe: null }])));
+    const world = withBackends(withBackends(before, '10.0.0.3', drained), '10.0.0.4', drained);
+
+    expect(makePlan(two, world, request('drop')).problems.map(({ code }) => code)).toEqual([
+      'E_REPLICAS',
+      'E_REPLICAS',
+    ]);
+  });
+
+  it("drops a dead row beside the leader's own, and then ends without a refusal", () => {
+    const world = withRows(deployed(desired), rows => {
+      const stray = { role: 'FOLLOWER', edit_log_port: 9011, alive: false } as const;
+      return {
+        ...rows,
+        frontends: [...rows.frontends, ...rows.frontends.slice(0, 1).map(row => ({ ...row, ...stray }))],
+      };
+    });
+    const { waves, problems } = makePlan(desired, world, request('drop', { hosts: new Set(['10.0.0.1']) }));
+
+    expect(problems).toEqual([]);
+    expect(waves.flatMap(({ steps }) => steps.flatMap(({ operations }) => operations))).toEqual([
+      { kind: 'sql', statement: { kind: 'dropFollower', host: '10.0.0.1', port: 9011 } },
+    ]);
+  });
+
+  it('takes no declared FE for a stranger because cluster.yaml has another port', () => {
+    const world = withFrontends(deployed(desired), host => host !== '10.0.0.3', { edit_log_port: 9011 });
+    const { problems } = makePlan(desired, world, request('drop', { service: 'starrocks-fe' }));
+
+    const putBack = ['E_FE_PORT_MOVED', [[{ edit: 'revert', key: 'ports.edit_log_port' }]]];
+    expect(problems.map(({ code, ways_out }) => [code, ways_out])).toEqual([putBack, putBack]);
   });
 
   it.each<[string, string, (world: World) => World]>([

@@ -23,6 +23,7 @@ import {
   isRunningWithLostData,
   seemsToServe,
 } from '../../planner/world/nodes/node-state.ts';
+import { frontendAtOtherPort } from '../../planner/world/nodes/other-port.ts';
 import { dataFoldersOf, servicePlacementsOf } from '../../planner/world/nodes/placement.ts';
 import { Quorum, quorumOf, type Voter } from '../../planner/world/nodes/quorum.ts';
 import { deployMarkerOfOtherCluster, undeclaredMembers } from '../../planner/world/nodes/unmatched-members.ts';
@@ -44,7 +45,11 @@ export function assessmentFactsOf(view: ClusterView): AssessmentFacts {
   const { desired, world, rows } = view;
   const health = healthFindingsOf(view);
   const isAssessed = nodeSelector(view);
-  const undeclaredRows = undeclaredMembers(view).map(({ row }) => row);
+  const frontends = [...view.frontends, ...view.leavingFrontends].filter(isAssessed);
+  // An FE that is registered with another port is still one FE.
+  const undeclaredRows = undeclaredMembers(view)
+    .map(({ row }) => row)
+    .filter(row => !('role' in row) || frontends.every(node => node !== frontendAtOtherPort(view, row)));
   const troubles = world.tablet_health?.troubles;
   // Such an FE may serve clients, by a blacklist that nobody has seen.
   const hasSilentFrontend =
@@ -54,7 +59,7 @@ export function assessmentFactsOf(view: ClusterView): AssessmentFacts {
   return {
     leader: rows?.leader == null ? 'unseen' : 'shown',
     frontends: [
-      ...[...view.frontends, ...view.leavingFrontends].filter(isAssessed).map(node => frontendMember(view, node)),
+      ...frontends.map(node => frontendMember(view, node)),
       ...undeclaredRows.flatMap(row => ('role' in row ? { ...memberOfFrontendRow(row), isDeclared: false } : [])),
     ],
     backends: [
@@ -116,7 +121,8 @@ function conditionOf(view: ClusterView, node: ClusterNode): NodeCondition {
 }
 
 function frontendMember(view: ClusterView, node: FeNode): FrontendMember {
-  const { host, row, service } = node;
+  const { host, service } = node;
+  const row = node.row ?? view.rows?.frontends.find(other => frontendAtOtherPort(view, other) === node) ?? null;
   return {
     kind: 'FE',
     address: host.address,

@@ -40,11 +40,11 @@ import {
   isRunningWithLostData,
 } from '../world/nodes/node-state.ts';
 import { howToPutPortBack, oldPort } from '../world/nodes/old-port.ts';
+import { adviceForOtherPort, describeOtherPort } from '../world/nodes/other-port.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   didForeignStarRocksAnswer,
   machineAddressOfMember,
-  otherEditLogPort,
   undeclaredMembers,
 } from '../world/nodes/unmatched-members.ts';
 import { planProblem, type Refusal, startProblem } from '../world/refusal.ts';
@@ -326,10 +326,8 @@ const movedFrontendPorts: Guard = view => {
       return [planProblem('E_FE_PORT_MOVED', address, message, adviceToPutPortBack('query_port', null))];
     }
 
-    if (node.row !== null && node.row.edit_log_port !== edit_log_port) {
-      const { message, ...advice } = otherEditLogPort(view, node.row);
-      return [planProblem('E_FE_PORT_MOVED', address, message, advice)];
-    }
+    if (node.row !== null && node.row.edit_log_port !== edit_log_port)
+      return [planProblem('E_FE_PORT_MOVED', address, describeOtherPort(view, node.row), adviceForOtherPort(view))];
 
     const registeredPort = Number(node.row?.raw_columns['HttpPort'] ?? 0);
     if (registeredPort <= 0 || registeredPort === http_port) return [];

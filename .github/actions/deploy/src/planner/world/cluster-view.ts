@@ -101,6 +101,7 @@ export interface RunProgress {
   /** No leader answered when this run was planned, so its plan could not warn of any table. */
   readonly was_planned_without_tables?: true;
   readonly has_stopped_node?: true;
+  readonly has_dropped_member?: true;
   /** This run has ended a recovery, so a leader is no reason to refuse it. */
   readonly has_ended_recovery?: true;
   /** The record of loads that this run has written last. */
@@ -121,6 +122,7 @@ export interface MutableRunProgress extends RunProgress {
   hosts_prepared_for_reboot?: readonly string[];
   tried_setting_assignments?: readonly string[];
   has_stopped_node?: true;
+  has_dropped_member?: true;
   redefined_nodes?: readonly string[];
 }
 

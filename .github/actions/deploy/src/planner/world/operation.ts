@@ -243,6 +243,9 @@ function recordStatement(progress: MutableRunProgress, statement: SqlStatement, 
     progress.load_statements = { ...progress.load_statements, [id]: { tries, progress: source?.progress ?? '' } };
   }
 
+  if (['dropFollower', 'dropObserver', 'dropBackend', 'dropComputeNode'].includes(statement.kind))
+    progress.has_dropped_member = true;
+
   if (statement.kind === 'createImage')
     progress.images_before_checkpoint = {
       ...progress.images_before_checkpoint,

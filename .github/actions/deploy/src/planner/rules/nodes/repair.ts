@@ -40,6 +40,12 @@ import {
   isFrontendWithoutMetadata,
   isRunningOrRestarting,
 } from '../../world/nodes/node-state.ts';
+import {
+  adviceForOtherPort,
+  describeOtherPort,
+  frontendAtOtherPort,
+  isFrontendOfRowRunning,
+} from '../../world/nodes/other-port.ts';
 import { backendsNounOf, nodeNounOf } from '../../world/nodes/placement.ts';
 import { canSpareFrontends, quorumOf } from '../../world/nodes/quorum.ts';
 import type { BackendRow, FrontendRow } from '../../world/nodes/status-rows.ts';
@@ -292,8 +298,8 @@ export function dropUndeclaredMembersRule(view: ClusterView): PlannerDecision | 
 
   const problems = [
     ...declaredHostProblems(view, [...rows.frontends, ...rows.backends].filter(isToDrop)),
-    ...frontendRows.flatMap(row => frontendDropProblems(view, row)),
-    ...backendRows.flatMap(row => backendDropProblems(view, row)),
+    ...frontendRows.flatMap(row => frontendDropProblems(view, row, frontendRows)),
+    ...backendRows.flatMap(row => backendDropProblems(view, row, backendRows)),
   ];
   if (problems.length > 0) return { kind: 'blocked', problems };
 
@@ -321,6 +327,9 @@ const dropBackendStep = ({ host, heartbeat_port: port, is_compute_node }: Backen
  * Refuses `drop` for selected hosts that are still in cluster.yaml. Their nodes must be removed with a deploy instead.
  */
 function declaredHostProblems(view: ClusterView, undeclaredRows: readonly (FrontendRow | BackendRow)[]): Refusal[] {
+  // The request has passed this check before, and a machine's stray row may be gone since.
+  if (view.progress.has_dropped_member === true) return [];
+
   const isNamedByRequest = (address: string) => view.request.hosts?.has(address) === true;
   const hasDeclaredMember = (address: string) =>
     [...view.frontends, ...view.backends].some(node => node.host.address === address && node.row !== null);
@@ -341,23 +350,41 @@ function declaredHostProblems(view: ClusterView, undeclaredRows: readonly (Front
 }
 
 const STOP_PROCESS = byHand('stop-container', 'stop its process');
-const STOP_PROCESS_LATER = phrase`the majority needs it now, so repair or add other followers first. Only then ${STOP_PROCESS}`;
 const DROP_AGAIN = worded({ run: 'again' }, 'run drop again');
 
-function frontendDropProblems(view: ClusterView, row: FrontendRow): Refusal[] {
-  const endpoint = memberEndpoint(row);
-  const stop = canSpareFrontends(view, [row]) ? STOP_PROCESS : STOP_PROCESS_LATER;
+/** A person follows all advice of a screen, so the stops of all running FEs among `dropped` are judged together. */
+function adviceForRunningFrontend(view: ClusterView, row: FrontendRow, dropped: readonly FrontendRow[]): Advice {
+  const running = dropped.filter(other => isFrontendOfRowRunning(view, other));
+  if (canSpareFrontends(view, running)) {
+    const purpose = row.role === 'LEADER' ? ', so that another FE is elected' : ' on that machine';
+    return way`${STOP_PROCESS}${purpose}, and ${DROP_AGAIN}.`;
+  }
 
-  if (row.host === view.rows?.leader) {
+  const keepIt = 'The majority needs it now, so keep it running.';
+  if (view.leavingFrontends.some(node => node.row === row))
+    return way`${keepIt} A ${DEPLOY} removes the FEs that have left cluster.yaml one at a time, and keeps the quorum.`;
+
+  const declare = worded({ edit: 'add-host', host: row.host }, 'add its machine to cluster.yaml');
+  return anyOf(
+    way`${keepIt} ${byHand('other', 'Repair or add other followers')}, and ${DROP_AGAIN}.`,
+    way`Or ${declare}, ${DEPLOY}, and take it out with a later commit.`,
+  );
+}
+
+function frontendDropProblems(view: ClusterView, row: FrontendRow, dropped: readonly FrontendRow[]): Refusal[] {
+  const endpoint = memberEndpoint(row);
+
+  if (isFrontendOfRowRunning(view, row) && frontendAtOtherPort(view, row) !== undefined)
+    return [planProblem('E_FE_PORT_MOVED', row.host, describeOtherPort(view, row), adviceForOtherPort(view))];
+
+  if (row.role === 'LEADER') {
     const message = `The FE ${endpoint} is the leader, so it cannot be dropped.`;
-    const advice = way`${stop}, so that another FE is elected, and ${DROP_AGAIN}.`;
-    return [planProblem('E_LEADER', row.host, message, advice)];
+    return [planProblem('E_LEADER', row.host, message, adviceForRunningFrontend(view, row, dropped))];
   }
 
   if (isShownAlive(row)) {
     const message = `The FE ${endpoint} still runs. If it is dropped now, it keeps answering from old metadata.`;
-    const advice = way`${stop} on that machine, and ${DROP_AGAIN}.`;
-    return [planProblem('E_STILL_RUNS', row.host, message, advice)];
+    return [planProblem('E_STILL_RUNS', row.host, message, adviceForRunningFrontend(view, row, dropped))];
   }
 
   const quorumObstacle = whyNoQuorumCanDrop(view, row);
@@ -367,7 +394,7 @@ function frontendDropProblems(view: ClusterView, row: FrontendRow): Refusal[] {
   return [planProblem('E_QUORUM', row.host, `The FE ${endpoint} cannot be dropped: ${quorumObstacle}.`, advice)];
 }
 
-function backendDropProblems(view: ClusterView, row: BackendRow): Refusal[] {
+function backendDropProblems(view: ClusterView, row: BackendRow, dropped: readonly BackendRow[]): Refusal[] {
   if (row.is_compute_node === true) return [];
   const endpoint = memberEndpoint(row);
 
@@ -385,7 +412,7 @@ function backendDropProblems(view: ClusterView, row: BackendRow): Refusal[] {
 
   const replicaCount = view.desired.default_replication_num;
   const otherLiveBackends = (view.rows?.backends ?? []).filter(
-    other => other !== row && isShownAlive(other) && other.is_compute_node !== true,
+    other => !dropped.includes(other) && isShownAlive(other) && other.is_compute_node !== true,
   );
   if (otherLiveBackends.length >= replicaCount) return [];
 

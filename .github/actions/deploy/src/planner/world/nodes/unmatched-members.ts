@@ -29,6 +29,7 @@ import { memberEndpoint, nodeKindOfMember, renameHostSql } from './member-rows.t
 import { isShownAlive } from './member-state.ts';
 import { isAnswering } from './node-state.ts';
 import { oldPort } from './old-port.ts';
+import { adviceForOtherPort, describeOtherPort } from './other-port.ts';
 import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
 import {
   type BackendRow,
@@ -295,15 +296,12 @@ function adviceToDrop(row: FrontendRow | BackendRow): Advice | null {
   return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
 }
 
-export const otherEditLogPort = (view: ClusterView, row: FrontendRow): Advice & { readonly message: string } => ({
-  message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${view.desired.fe_ports.edit_log_port}.`,
-  ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${oldPort('edit_log_port', row.edit_log_port)}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
-});
-
 function explainUndeclaredFrontend(view: ClusterView, row: FrontendRow): UndeclaredMember {
   const node = view.frontends.find(frontend => frontend.host.address === row.host);
-  if (node !== undefined)
-    return { code: 'E_FE_PORT_MOVED', row, candidateNodes: [node], ...otherEditLogPort(view, row) };
+  if (node !== undefined) {
+    const message = describeOtherPort(view, row);
+    return { code: 'E_FE_PORT_MOVED', row, candidateNodes: [node], message, ...adviceForOtherPort(view) };
+  }
 
   return {
     code: 'E_UNKNOWN_MEMBER',
