@@ -8,6 +8,7 @@ import followLoads from '../scripts/follow-loads.lua';
 import haproxy from '../scripts/haproxy.sh';
 import keepalived from '../scripts/keepalived.sh';
 import leaders from '../scripts/leaders.lua';
+import { requestFilterLines } from './allowed-requests.ts';
 
 const HAPROXY_SERVICE = 'starrocks-haproxy';
 
@@ -133,9 +134,8 @@ frontend mysql_clients
 frontend http_clients
   ${binds(http_port)}
   mode http
-  acl load path_reg ^/api/[^/]+/[^/]+/_stream_load$ ^/api/transaction/load$
-  acl transaction path_reg ^/api/transaction/(begin|prepare|commit|rollback)$
-  acl load_state path_reg ^/api/[^/]+/get_load_state$
+  # FEs trust the address of this machine if it has an FE, so only the requests of clients may pass.
+  ${requestFilterLines().join('\n  ')}
   acl has_body req.hdr_val(content-length) gt 0
   acl has_body req.hdr(transfer-encoding) -m found
   http-request lua.follow_load if { method PUT } load || { method PUT POST } transaction !has_body || { method GET } load_state !has_body

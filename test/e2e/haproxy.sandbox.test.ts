@@ -75,7 +75,7 @@ async function drained(): Promise<string[]> {
 }
 
 const servedBy = (): Promise<string> =>
-  once(get({ host: PROXY, port: 8080, agent: false }), 'response').then(
+  once(get({ host: PROXY, port: 8080, path: '/api/health', agent: false }), 'response').then(
     ([response]) => (response.statusCode === 503 ? 'nobody' : text(response)),
     () => 'nobody',
   );
@@ -223,8 +223,8 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
     const clients = [new Agent({ keepAlive: true }), new Agent({ keepAlive: true })];
     const portsOf = async (agent: Agent): Promise<unknown[]> => {
       ports.clear();
-      for (const path of [LOAD, '/api/_stop_be', '/api/v1/catalogs/default_catalog/sql'])
-        expect((await send({ agent, method: 'GET', path })).status).toBe(307);
+      for (const path of ['/api/sales/orders/_query_plan', '/api/v1/catalogs/default_catalog/sql'])
+        expect((await send({ agent, method: 'POST', path })).status).toBe(307);
       return [...ports];
     };
     const used: unknown[][] = [];
@@ -233,5 +233,108 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
     const [first = [], second = []] = used;
     expect(used).toEqual([first, second, first, second]);
     expect(new Set([...first, ...second]).size).toBe(2);
+  });
+});
+
+/** Sends the text as it is, and returns the status of each answer. */
+async function sendRaw(requests: string): Promise<number[]> {
+  const socket = connect(8080, PROXY);
+  socket.write(requests);
+  return [...(await text(socket)).matchAll(/HTTP\/1\.\d (\d{3}) /g)].map(([, status]) => Number(status));
+}
+
+/** @param line the method and the target */
+const rawRequest = (line: string, headers = 'connection: close\r\n'): string =>
+  `${line} HTTP/1.1\r\nhost: ${PROXY}:8080\r\n${headers}\r\n`;
+
+/** Starts a proxy before an FE that answers everything, and returns the list of the requests that reach this FE. */
+async function startBeforeTrustingFe(): Promise<string[]> {
+  const arrived: string[] = [];
+  await startFeThat(at(1), ({ method, url }) => ({ body: arrived.push(`${method} ${url}`) }));
+  await startServingProxy([at(1)]);
+  return arrived;
+}
+
+/** Returns the requests that the proxy does not refuse. */
+async function notRefused(lines: readonly string[]): Promise<string[]> {
+  const statuses = await Promise.all(lines.map(line => sendRaw(rawRequest(line))));
+  return lines.filter((_, index) => !['400', '403'].includes(String(statuses[index])));
+}
+
+describe.skipIf(!canRun)('HAProxy, whose address an FE trusts,', () => {
+  independentTests();
+
+  it('forwards the requests of loaders, connectors and the SQL API unchanged', async () => {
+    const arrived = await startBeforeTrustingFe();
+    const lines = [
+      `PUT ${LOAD}`,
+      'PUT /api/sales/%E8%AE%A2%E5%8D%95%20v1.2%25/_stream_load',
+      'PUT /api/sales-eu/orders$2024..2025/_stream_load',
+      'PUT /api/transaction/load',
+      ...['begin', 'prepare', 'commit', 'rollback'].map(step => `POST /api/transaction/${step}`),
+      'GET /api/sales/get_load_state?label=a%2Fb;c',
+      'POST /api/sales/orders/_cancel?label=a',
+      'GET /api/sales/orders/_stream_load_meta?type=nodes',
+      'POST /api/sales/orders/_query_plan',
+      'GET /api/sales/orders/_schema',
+      'GET /api/sales/orders/_count',
+      'GET /api/v2/catalogs/default_catalog/databases/sales/tables/orders/schema',
+      'GET /api/v2/catalogs/default_catalog/databases/sales/tables/orders/partition?page_num=1',
+      'POST /api/v1/catalogs/default_catalog/sql',
+      'POST /api/v1/catalogs/default_catalog/databases/sales/sql',
+    ];
+    for (const line of lines) await sendRaw(rawRequest(line));
+    expect(arrived).toEqual(lines);
+  });
+
+  it('refuses the paths that trust an address or need no login, and says where to go', async () => {
+    const arrived = await startBeforeTrustingFe();
+    const trusting = 'image?version=1 info version put journal_id role check dump dump_starmgr service_id'.split(' ');
+    const withoutLogin = [
+      ...'bootstrap connection get_small_file idle_status memory_usage oauth2 query/progress show_data'.split(' '),
+      ...'show_meta_info show_runtime_info v2/feature v2/get_cluster_snapshot_restore_state'.split(' '),
+    ];
+    const ofBackends = ['GET /api/_stop_be', 'POST /api/update_config', 'GET /api/_load_error_log?file=a'];
+    const lines = [
+      ...[...trusting, 'metrics', ''].map(path => `GET /${path}`),
+      ...withoutLogin.map(path => `GET /api/${path}`),
+      ...ofBackends,
+      ...['GET', 'HEAD', 'POST', 'DELETE', 'put'].map(method => `${method} ${LOAD}`),
+    ];
+    expect(await notRefused(lines)).toEqual([]);
+    expect(arrived).toEqual([]);
+    expect(await send({ method: 'GET', path: '/version' })).toMatchObject({
+      status: 403,
+      body: expect.stringMatching(/use the port of an FE\.\n$/),
+    });
+  });
+
+  it('refuses other spellings of a forbidden path, and paths that only begin or end like an allowed one', async () => {
+    const arrived = await startBeforeTrustingFe();
+    const targets = [
+      ...['//version', '/./version', '/%76ersion', '/version/', '/version;/api/health', '/version?/api/health'],
+      ...['/api/../version', '/api/health/../../version', '/api/%2e%2e/version', '/version#/api/health'],
+      ...['/api/show_data?/get_load_state', '/api/show_data#/get_load_state', '/api/show_data;/get_load_state'],
+      ...['/api/../get_load_state', '/api/%2E./get_load_state', '/api//get_load_state', '/api/sales/./_schema'],
+      ...['/api/..%2Fversion/get_load_state', '/api/..\\version/get_load_state', '/api/..%5cversion/get_load_state'],
+      ...['/api/show_data%00/get_load_state', '/api/show_data\t/get_load_state', '/api/sales/get_load_state/x'],
+      ...[`http://${PROXY}:8080/version`, `http://${PROXY}:8080/api/sales/get_load_state`, 'version', '*'],
+    ];
+    const lines = [
+      ...targets.map(target => `GET ${target}`),
+      // A BE ends the path at `#`, and an FE does not.
+      'PUT /api/query_cache/invalidate_all#/_stream_load',
+      `CONNECT ${at(1)}:8030`,
+    ];
+    expect(await notRefused(lines)).toEqual([]);
+    expect(arrived).toEqual([]);
+  });
+
+  it('judges each request of a connection, also after a wish to upgrade it', async () => {
+    const arrived = await startBeforeTrustingFe();
+    const allowed = 'GET /api/sales/orders/_schema';
+    for (const headers of ['', 'connection: upgrade\r\nupgrade: other\r\n'])
+      expect(await sendRaw(rawRequest(allowed, headers) + rawRequest('GET /version'))).toEqual([200, 403]);
+    expect(arrived).toEqual([allowed, allowed]);
   });
 });
