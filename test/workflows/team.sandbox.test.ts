@@ -149,12 +149,10 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       expect(log).toContain('stop does not take `what`');
     });
 
-    it("on Free, refuses a writer's command as root, and with a list lets only the operator repair", async () => {
+    it("on Free, refuses a writer's reboot, and with a list lets only the operator repair", async () => {
       api.settings.plan = 'free';
       repository.actor = 'will';
-      expect((await expectJobs(repair('reboot', { before: 'true' }), { repair: 'failure' })).log).toContain(
-        'E_NOT_ALLOWED',
-      );
+      expect((await expectJobs(repair('reboot'), { repair: 'failure' })).log).toContain('E_NOT_ALLOWED');
       onMain(() => repository.write('.github/operators', 'olga\n'));
       expect((await expectJobs(repair('unlock'), { repair: 'failure' })).log).toContain('E_NOT_ALLOWED');
       repository.actor = 'olga';

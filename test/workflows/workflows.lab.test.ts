@@ -29,6 +29,7 @@ describeUnderAct('the workflows under a real runner', () => {
     lab = await startLab({ hosts: 3, docker: true });
     await importStarRocks(lab, version);
     api = await GitHubServer.start();
+    api.settings.administrators.add('ada');
     key = lockedKey(lab.privateKey, PASSPHRASE);
     const secrets = { SSH_PRIVATE_KEY: key, SSH_PASSPHRASE: PASSPHRASE, STARROCKS_PASSWORD: PASSWORD };
     repository = new Repository(api, secrets);

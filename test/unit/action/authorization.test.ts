@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { authorizeChange } from '#deploy/action/authorization.ts';
+import { isReadOnlyVerb, VERB_NAMES } from '#deploy/base/verbs.ts';
 import { parseOperators } from '#deploy/remote/repository/operators.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { WITH_REVIEWERS } from '../../github/settings.ts';
@@ -24,39 +25,56 @@ const start = (actor: string, more: Partial<Parameters<typeof authorizeChange>[0
   );
 
 describe('without a list of operators', () => {
-  const before = { beforeRebootCommand: 'apt-get -y upgrade' };
+  const FOR_WRITERS = ['deploy', 'start', 'register'] as const;
+  const forAdministrators = VERB_NAMES.filter(verb => !isReadOnlyVerb(verb) && !FOR_WRITERS.some(one => one === verb));
 
-  it('a writer may run a verb, which says that nobody approved it, and warns', async () => {
-    expect(await start('will')).toEqual({
+  it.each(FOR_WRITERS)('a writer may run %s, which says that nobody approved it, and warns', async mode => {
+    expect(await start('will', { mode })).toEqual({
       statement: 'Started by will. Nobody approved this run.',
       warnings: [expect.stringContaining('.github/operators')],
     });
   });
 
-  it('a command as root needs an administrator or an approval', async () => {
-    await expect(start('will', before)).rejects.toMatchObject(REFUSED);
-    expect((await start('ada', before)).statement).toContain('ada, an administrator');
+  it.each(forAdministrators)('%s needs an administrator or an approval', async mode => {
+    await expect(start('will', { mode })).rejects.toMatchObject({
+      problem: { code: 'E_NOT_ALLOWED', hint: expect.stringContaining('.github/operators') },
+    });
+    expect((await start('ada', { mode })).statement).toContain('ada, an administrator');
     api.settings.review('rita', 'approved');
-    expect(await start('will', before)).toEqual({ statement: 'Started by will. Approved by rita.', warnings: [] });
+    expect(await start('will', { mode })).toEqual({ statement: 'Started by will. Approved by rita.', warnings: [] });
+  });
+
+  it('a writer may not put older secrets back, whatever the verb', async () => {
+    await expect(start('will', { mode: 'start', revertsSecrets: true })).rejects.toMatchObject(REFUSED);
+  });
+
+  it("an administrator may run a writer's refused repair again, but not the reverse", async () => {
+    const again = (login: string) => ({ GITHUB_TRIGGERING_ACTOR: login, GITHUB_RUN_ATTEMPT: '2' });
+    expect((await start('will', {}, again('ada'))).statement).toContain('ada, an administrator');
+    await expect(start('ada', {}, again('will'))).rejects.toMatchObject(REFUSED);
+  });
+
+  it('the nightly backup needs no administrator', async () => {
+    expect((await start('will', { mode: 'backup' }, { GITHUB_EVENT_NAME: 'schedule' })).warnings).toEqual([]);
   });
 
   it('a rejection, or the approval of another cluster, is no approval', async () => {
     api.settings.review('rita', 'rejected');
     api.settings.review('rita', 'approved', 'starrocks-staging-approval');
-    await expect(start('will', before)).rejects.toMatchObject(REFUSED);
-    expect((await start('will', { ...before, clusterFolder: 'staging' })).warnings).toEqual([]);
+    await expect(start('will')).rejects.toMatchObject(REFUSED);
+    expect((await start('will', { clusterFolder: 'staging' })).warnings).toEqual([]);
   });
 
   it('an earlier approval does not count once the environment has no reviewers', async () => {
     api.settings.review('rita', 'approved');
     api.settings.answers.set('environments/starrocks-approval', {});
-    await expect(start('will', before, { GITHUB_RUN_ATTEMPT: '2' })).rejects.toMatchObject(REFUSED);
+    await expect(start('will', {}, { GITHUB_RUN_ATTEMPT: '2' })).rejects.toMatchObject(REFUSED);
   });
 
-  it('a token that may read nothing claims nothing, and allows no command as root', async () => {
+  it('a token that may read nothing claims nothing, and allows no reboot', async () => {
     api.settings.answers.set('actions/runs/9/approvals', 403).set('collaborators/ada/permission', 403);
-    expect((await start('ada')).statement).toContain('did not say whether');
-    await expect(start('ada', before)).rejects.toMatchObject(REFUSED);
+    expect((await start('ada', { mode: 'deploy' })).statement).toContain('did not say whether');
+    await expect(start('ada')).rejects.toMatchObject(REFUSED);
   });
 });
 

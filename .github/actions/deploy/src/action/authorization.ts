@@ -5,6 +5,7 @@
 
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { fetchRulesOfMain, requiresCodeOwnerReview } from '../remote/github/branch-rules.ts';
 import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { environmentOfCluster, fetchApprovers } from '../remote/github/environments.ts';
@@ -19,7 +20,7 @@ import {
 import { actorOfAttempt } from '../remote/repository/provenance.ts';
 import type { RunInput } from '../run/prepare-run.ts';
 
-interface ChangeRequest extends Pick<RunInput, 'mode' | 'githubToken' | 'beforeRebootCommand'> {
+interface ChangeRequest extends Pick<RunInput, 'mode' | 'githubToken' | 'revertsSecrets'> {
   /** '' for the cluster at the top. */
   readonly clusterFolder: string;
   readonly operators: Operators | null;
@@ -36,7 +37,7 @@ interface Authorization {
  * @throws DeployError E_NOT_ALLOWED
  */
 export async function authorizeChange(request: ChangeRequest, env: ProcessEnvironment): Promise<Authorization> {
-  const { mode, operators, githubToken: token, beforeRebootCommand = '' } = request;
+  const { mode, operators, githubToken: token, revertsSecrets = false } = request;
   const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: runId, GITHUB_RUN_ATTEMPT: attempt = '1' } = env;
   const github = token && repository ? createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) }) : null;
   const environment = environmentOfCluster(request.clusterFolder);
@@ -73,16 +74,17 @@ export async function authorizeChange(request: ChangeRequest, env: ProcessEnviro
   }
 
   if (isApproved) return { statement: startedBy(''), warnings: [] };
-  const warnings = [
-    `${approval} Without reviewers, everybody with write access can run ${mode}. List the people who may in ${OPERATORS_FILE}.`,
-  ];
 
-  if (beforeRebootCommand.trim() === '') return { statement: startedBy(''), warnings };
+  if (VERB_DESCRIPTIONS[mode].isOpenToWriters && !revertsSecrets) {
+    const warning = `${approval} Without reviewers, everybody with write access can run ${mode}. List the people who may in ${OPERATORS_FILE}.`;
+    return { statement: startedBy(''), warnings: [warning] };
+  }
+
   if (github !== null && (await isAdministrator(github, actor)))
-    return { statement: startedBy(', an administrator'), warnings };
+    return { statement: startedBy(', an administrator'), warnings: [] };
   throw refusal(
-    '`before` runs a command as root, so it needs an approval, an operator, or somebody whom GitHub confirms as an administrator.',
-    `Ask an administrator of the repository to start it, or add your name to ${OPERATORS_FILE} on main.`,
+    `This ${mode} can stop or replace something, so it needs an operator, an approval, or somebody whom GitHub confirms as an administrator.`,
+    `Ask an administrator of the repository to choose "Re-run all jobs", or add your name to ${OPERATORS_FILE} on main.`,
   );
 }
 

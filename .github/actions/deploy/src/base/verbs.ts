@@ -28,6 +28,11 @@ interface VerbDescription {
   readonly startsServices?: true;
   /** The command stops no node while clients can write, so `check-writes` has nothing to check. */
   readonly stopsNoServingNode?: true;
+  /**
+   * The command stops and replaces nothing, or only as the main branch declares. So on GitHub, every writer may start it
+   * in a repository without operators and reviewers. All other changes need an administrator there.
+   */
+  readonly isOpenToWriters?: true;
   /** The command brings files to the machines, or previews that, so generated/ must be up to date. */
   readonly deploysFiles?: true;
   /** The inputs that the command takes, if these are not `hosts` and `service`. It refuses the others. */
@@ -89,6 +94,7 @@ const DESCRIPTIONS = {
     startsServices: true,
     deploysFiles: true,
     appliesWholeClusterYaml: true,
+    isOpenToWriters: true,
     inputs: [...WITH_SECRETS, 'ignore-window'],
     summary: 'deploy generated/ to the machines, and verify the result',
     confirmationQuestion: 'Do this?',
@@ -114,6 +120,7 @@ const DESCRIPTIONS = {
   register: {
     ...MANUAL_INTERVENTION,
     intent: 'register',
+    isOpenToWriters: true,
     stopsNoServingNode: true,
     skipsClusterVerification: true,
     summary: 'add nodes that run and are not registered',
@@ -194,6 +201,7 @@ const DESCRIPTIONS = {
   start: {
     ...MANUAL_INTERVENTION,
     intent: 'start',
+    isOpenToWriters: true,
     stopsNoServingNode: true,
     startsServices: true,
     skipsClusterVerification: true,

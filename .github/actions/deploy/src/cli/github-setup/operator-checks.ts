@@ -51,7 +51,7 @@ export const checkOperatorsOnMain = (github: GitHub, ifMissing: 'warn' | 'fail')
     const operators = await fetchOperators(github);
     if (operators !== null) return judgeOperators(operators);
 
-    const danger = ifMissing === 'fail' ? 'everybody with write access can change the cluster, and ' : '';
+    const danger = ifMissing === 'fail' ? 'everybody with write access can deploy, and ' : '';
     return [ifMissing, `is not on main, so ${danger}a failure mentions nobody`];
   });
 
