@@ -59,7 +59,7 @@ export interface ClusterYamlReadResult {
  * Reads cluster.yaml, fills in every default and checks every rule.
  * @param input.file name of the file, for the diagnostics
  * @param input.text the file; pass bytes if it comes from a disk, because only they show a wrong encoding
- * @param input.previous parsed JSON of the previous cluster.json, or undefined; only its ports and host names are read
+ * @param input.previous parsed JSON of the previous cluster.json, or undefined; only its ports, host names and bucket are read
  * @param input.wasNeverDeployed true if the ports of `previous` were never deployed, so they may still change
  * @param input.readPreviousConf returns the text of all previous conf and Compose files; a secret that is already in them is
  *   a warning instead of an error

@@ -49,7 +49,7 @@ export function s3RegionOf({
 }
 
 /** Returns the scheme that the endpoint or `aws.s3.enable_ssl` names; undefined if neither does. */
-export function declaredScheme(properties: Properties): string | undefined {
+function declaredScheme(properties: Properties): string | undefined {
   const written = /^(https?):\/\//i.exec(properties['aws.s3.endpoint'] ?? '')?.[1]?.toLowerCase();
   if (written !== undefined) return written;
 
@@ -58,9 +58,13 @@ export function declaredScheme(properties: Properties): string | undefined {
   return ssl === 'false' ? 'http' : undefined;
 }
 
+/** Whether the properties name an endpoint, and leave open whether it has TLS. */
+export const lacksScheme = (properties: Properties): boolean =>
+  Boolean(properties['aws.s3.endpoint']) && declaredScheme(properties) === undefined;
+
 /**
- * A backup is encrypted unless cluster.yaml says otherwise. The nodes of a cluster with `shared_data` use HTTP, as in
- * StarRocks' quick start (`minio:9000`), and running clusters depend on that.
+ * A backup is encrypted unless cluster.yaml says otherwise. Under `shared_data`, only a cluster that has had its
+ * endpoint since 0.11.0 or earlier may lack the scheme, and its nodes use HTTP.
  */
 const DEFAULT_SCHEME: Readonly<Record<BucketKey, string>> = { backup: 'https', shared_data: 'http' };
 

@@ -1,5 +1,5 @@
 import { type BackupSettings, SYSTEM_DATABASES } from '../contract/cluster-json.ts';
-import { declaredScheme, isAwsEndpoint } from '../contract/s3-endpoint.ts';
+import { isAwsEndpoint, lacksScheme } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '../releases/release-table.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
@@ -117,10 +117,10 @@ export function checkBackupSettings({ backup, shared_data, starrocks }: Unvalida
  */
 function checkScheme(properties: ConfLines): ClusterYamlFinding[] {
   const line = properties.find(({ name }) => name === 'aws.s3.endpoint');
-  if (line === undefined || declaredScheme(confLinesAsRecord(properties)) !== undefined) return [];
+  if (line === undefined || !lacksScheme(confLinesAsRecord(properties))) return [];
 
   const endpoint = confValueText(line.value);
-  if (endpoint === '' || isAwsEndpoint(endpoint)) return [];
+  if (isAwsEndpoint(endpoint)) return [];
 
   const message = 'The endpoint does not say whether backups are encrypted on their way to the bucket.';
   const hint = `Write \`aws.s3.endpoint: "https://${endpoint}"\`. For a server without TLS, write \`aws.s3.endpoint: "http://${endpoint}"\`.`;

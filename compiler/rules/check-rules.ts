@@ -36,7 +36,7 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 import { checkValueCharacters } from './value-characters.ts';
 import { checkVariableValues } from './variable-values.ts';
 
-const RULES: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = [
+const RULES: readonly ((draft: UnvalidatedCluster, previous: unknown) => ClusterYamlFinding[])[] = [
   checkHostAddresses,
   checkBracketedIpv6,
   checkIpv6,
@@ -93,7 +93,7 @@ export function checkRules(
 ): ClusterYamlFinding[] {
   const mistypedAddresses = checkMistypedAddresses(draft, previous);
   // The other rules take such an address for a name, and would report a mix of names and addresses.
-  const otherFindings = RULES.flatMap(rule => rule(draft)).filter(
+  const otherFindings = RULES.flatMap(rule => rule(draft, previous)).filter(
     ({ code }) => mistypedAddresses.length === 0 || code !== 'E_ADDRESS_NAME',
   );
   const byRules = uniqueBy([...mistypedAddresses, ...otherFindings], finding => `${finding.code} ${placeKey(finding)}`);

@@ -1,5 +1,6 @@
 import type { BucketSettings } from '../contract/cluster-json.ts';
-import { declaredScheme } from '../contract/s3-endpoint.ts';
+import { jsonField } from '../contract/read-cluster-json.ts';
+import { lacksScheme } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { bePortNames } from '../ports/names.ts';
@@ -45,7 +46,8 @@ export const sharedDataConfLines = ({ shared_data }: UnvalidatedCluster): Readon
 export const sharedDataPorts = ({ shared_data, hostsKeyAt }: UnvalidatedCluster): ConfPorts =>
   shared_data === undefined ? {} : { cloud_native_meta_port: { value: META_PORT, at: hostsKeyAt } };
 
-export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[] {
+/** @param previous parsed JSON of the previous cluster.json, or undefined */
+export function checkSharedData(draft: UnvalidatedCluster, previous: unknown): ClusterYamlFinding[] {
   const { shared_data: shared } = draft;
   const release = draft.starrocks.version?.value ?? '';
   if (shared === undefined) return draft.hosts.flatMap(host => checkIgnoredObjectStorageConf(host, release));
@@ -54,7 +56,7 @@ export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[]
   const isVolumeRefused = volumeFindings.some(({ code }) => code.startsWith('E_'));
   return [
     ...volumeFindings,
-    ...(isVolumeRefused ? [] : warnOfSilentPlainHttp(shared)),
+    ...(isVolumeRefused ? [] : checkEndpointScheme(shared, previous)),
     ...checkStorageInConf(draft, shared, release),
     ...refuseBeSettings(draft),
     ...warnOfUnwantedComputeNodes(draft),
@@ -64,16 +66,35 @@ export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[]
   ];
 }
 
-/** Warns of an endpoint that means plain HTTP without saying so. Running clusters depend on that meaning, so it stays. */
-function warnOfSilentPlainHttp({ properties }: DraftSharedData): ClusterYamlFinding[] {
+/**
+ * Refuses an endpoint that does not say whether it has TLS. Up to 0.11.0 it meant plain HTTP. A cluster that was
+ * compiled with it depends on that meaning, and so only gets a warning while the endpoint stays the same.
+ */
+function checkEndpointScheme({ properties }: DraftSharedData, previous: unknown): ClusterYamlFinding[] {
   const line = properties.find(({ name }) => name === 'aws.s3.endpoint');
-  if (line === undefined || declaredScheme(confLinesAsRecord(properties)) !== undefined) return [];
-  const endpoint = confValueText(line.value);
-  if (endpoint === '') return [];
+  if (line === undefined || !lacksScheme(confLinesAsRecord(properties))) return [];
 
-  const message = 'The endpoint has no scheme, so the tables travel to the bucket in plain HTTP, without encryption.';
-  const hint = `For TLS, write \`aws.s3.endpoint: "https://${endpoint}"\`. To keep plain HTTP, write \`aws.s3.endpoint: "http://${endpoint}"\`.`;
-  return [{ code: 'W_SHARED_DATA', at: line.value.at, message, hint }];
+  const { at } = line.value;
+  const endpoint = confValueText(line.value);
+  const hint = `For TLS, write \`aws.s3.endpoint: "https://${endpoint}"\`. For plain HTTP, write \`aws.s3.endpoint: "http://${endpoint}"\`.`;
+
+  if (earlierEndpointWithoutScheme(previous) === endpoint) {
+    const message = 'The endpoint has no scheme, so the tables travel to the bucket in plain HTTP, without encryption.';
+    return [{ code: 'W_SHARED_DATA', at, message, hint }];
+  }
+
+  const message = 'The endpoint does not say whether the tables are encrypted on their way to the bucket.';
+  return [{ code: 'E_SHARED_DATA', at, message, hint }];
+}
+
+function earlierEndpointWithoutScheme(previous: unknown): string | undefined {
+  const properties = jsonField(jsonField(previous, 'shared_data'), 'properties');
+  const textOf = (name: string): string => String(jsonField(properties, name) ?? '');
+
+  const endpoint = textOf('aws.s3.endpoint');
+  return lacksScheme({ 'aws.s3.endpoint': endpoint, 'aws.s3.enable_ssl': textOf('aws.s3.enable_ssl') })
+    ? endpoint
+    : undefined;
 }
 
 /** Refuses storage lines in `fe_conf` beside `shared_data`, because the two could contradict each other. */

@@ -726,7 +726,7 @@ cluster-yaml:
       do: "Lower it, or add hosts."
       also: W_REPLICATION_HOSTS
     E_SHARED_DATA:
-      means: "The setting or release does not fit a cluster on object storage."
+      means: "The setting or release does not fit a cluster on object storage, or its endpoint has no scheme."
       do: "See [object storage](object-storage.md)."
     E_SSH_DUPLICATE:
       means: "Two hosts have the same SSH address and port."
@@ -827,7 +827,7 @@ warnings:
       means: "The key has a new name."
       do: "Write the new one."
     W_SHARED_DATA:
-      means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty. Or the endpoint has no scheme, which means plain HTTP."
+      means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty. Or the endpoint of an existing cluster has no scheme, and so still uses plain HTTP."
       do: "Write `cn: none`, or `cn: true` to keep the compute node. Begin the endpoint with `https://` or `http://`. Simplify the path only before the first deploy: a running cluster must keep its location."
     W_STORAGE_CAPACITY:
       means: "StarRocks ignores `capacity`."

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { compile } from '#compiler/compile.ts';
 import { diagnose } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiledQuietly } from './reading.ts';
@@ -48,18 +49,47 @@ it.each([
 });
 
 describe('the S3 endpoint under `shared_data`', () => {
-  const findingsOf = (properties: string) => diagnose(file(bucket, `shared_data: ${at(properties)}`));
+  const fileWith = (properties: string): string => file(bucket, `shared_data: ${at(properties)}`);
+  const findingsOf = (properties: string, previous?: unknown) => diagnose(fileWith(properties), previous);
+  const advisedLines = ([finding = '']: string[]): string[] =>
+    [...finding.matchAll(/`(.+?)`/g)].map(([, line = '']) => line);
+
+  /** Returns a cluster.json as 0.11.0 wrote it for these properties. */
+  function compiledEarlier(properties: Record<string, string>): object {
+    const { clusterJson } = compiledQuietly(fileWith('aws.s3.region: eu-central-1'));
+    return { ...clusterJson, shared_data: { ...clusterJson.shared_data, properties } };
+  }
 
   it.each(['minio:9000', 's3.eu-central-1.amazonaws.com', 'storage.example.com:443'])(
-    'gets a warning if it means plain HTTP without saying so: %s',
+    'is refused without a scheme: %s',
     endpoint => {
       const findings = findingsOf(`aws.s3.endpoint: ${endpoint}`);
-      expect(findings).toEqual([expect.stringMatching(/W_SHARED_DATA .*plain HTTP/)]);
-
-      const advised = [...(findings[0] ?? '').matchAll(/`(.+?)`/g)].map(([, line = '']) => line);
-      expect(advised.map(findingsOf)).toEqual([[], []]);
+      expect(findings).toEqual([expect.stringContaining('E_SHARED_DATA')]);
+      expect(advisedLines(findings).map(line => findingsOf(line))).toEqual([[], []]);
     },
   );
+
+  it('only gets a warning with the lines to write if the cluster already has it, at every compile', () => {
+    const line = 'aws.s3.endpoint: minio:9000';
+    const earlier = compiledEarlier({ 'aws.s3.endpoint': 'minio:9000' });
+    const { clusterJson } = compile({ file: 'cluster.yaml', text: fileWith(line), previous: JSON.stringify(earlier) });
+    expect(earlier).toMatchObject({ shared_data: clusterJson?.shared_data });
+
+    for (const previous of [earlier, clusterJson]) {
+      const findings = findingsOf(line, previous);
+      expect(findings).toEqual([expect.stringMatching(/W_SHARED_DATA .*plain HTTP/)]);
+      expect(advisedLines(findings).map(advised => findingsOf(advised, previous))).toEqual([[], []]);
+    }
+  });
+
+  it.each([
+    { 'aws.s3.endpoint': 'other:9000' },
+    { 'aws.s3.endpoint': 'https://minio:9000' },
+    { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.enable_ssl': 'true' },
+  ])('is refused without a scheme if the cluster had %j', properties => {
+    const findings = findingsOf('aws.s3.endpoint: minio:9000', compiledEarlier(properties));
+    expect(findings).toEqual([expect.stringContaining('E_SHARED_DATA')]);
+  });
 
   it.each(['true', 'false'])('gets no warning with `aws.s3.enable_ssl: %s`', value => {
     expect(findingsOf(`aws.s3.endpoint: minio:9000, aws.s3.enable_ssl: ${value}`)).toEqual([]);

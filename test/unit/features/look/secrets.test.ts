@@ -96,6 +96,19 @@ test.each([
   expect(holdsSecret(name, value)).toBe(expected);
 });
 
+test.each([
+  [{}, 'http'],
+  [{ 'aws.s3.enable_ssl': 'false' }, 'http'],
+  [{ 'aws.s3.enable_ssl': 'true' }, 'https'],
+])("import writes the scheme that a volume's endpoint lacks, so that the file compiles: %j", (ssl, scheme) => {
+  const properties = { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.use_instance_profile': 'true', ...ssl };
+  const volume = knownValue({ location: 's3://lake/a', properties });
+  const compute_nodes = [backend('10.0.0.11', { is_compute_node: true })];
+  const { clusterYaml } = importRunningCluster(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
+  expect(clusterYaml).toContain(`${scheme}://minio:9000`);
+  expect(codes(clusterYaml)).toEqual([]);
+});
+
 test("compile refuses a password in a bucket's endpoint URL, but allows a plain user name", () => {
   const file = (endpoint: string): string =>
     `cluster: lake

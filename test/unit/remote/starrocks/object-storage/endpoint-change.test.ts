@@ -1,7 +1,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { checkDataIsAtEndpoint } from '#deploy/remote/starrocks/object-storage/endpoint-change.ts';
+import {
+  checkDataIsAtEndpoint,
+  checkEndpointHasScheme,
+} from '#deploy/remote/starrocks/object-storage/endpoint-change.ts';
 import { type S3Server, startS3 } from '../../../../sandbox/s3.ts';
 
 let old: S3Server;
@@ -96,4 +99,17 @@ it('an old server that refuses the run blocks only a move of tables to an empty 
   expect(await moveTo(next.endpoint, false)).toEqual([]);
   next.write('data/a', 'rows');
   expect(await moveTo(next.endpoint)).toEqual([expect.stringContaining('did not check that the copy is complete')]);
+});
+
+it('a secret endpoint without a scheme is refused, unless the cluster already uses it in plain HTTP', () => {
+  const check = (endpoint: string, inUse?: string) => () =>
+    checkEndpointHasScheme(
+      { location: 's3://lake/a', properties: {}, secrets: { 'aws.s3.endpoint': endpoint } },
+      inUse,
+    );
+
+  for (const inUse of [undefined, 'https://minio:9000', 'http://other:9000'])
+    expect(check('minio:9000', inUse)).toThrow('does not say whether the tables are encrypted');
+  expect(check('minio:9000', 'http://minio:9000')()).toEqual([expect.stringMatching(/^(?!.*minio).*plain HTTP/)]);
+  expect([check('http://minio:9000')(), check('https://minio:9000')()]).toEqual([[], []]);
 });

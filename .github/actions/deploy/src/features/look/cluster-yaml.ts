@@ -1,4 +1,5 @@
 import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
+import { lacksScheme, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
 import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { type ImportedCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
@@ -270,7 +271,13 @@ const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.
 function sharedDataEntry({ volume }: ClusterSurvey, note: AddNote): SharedDataYamlInput | null {
   if (volume?.known !== true || volume.value === null) return null;
 
-  const { location, properties } = volume.value;
+  const { location, properties: shown } = volume.value;
+  const endpoint = volumeEndpointOf(volume.value);
+  // cluster.yaml must name the scheme that the nodes use.
+  const properties = shown['aws.s3.endpoint'] ? { ...shown, 'aws.s3.endpoint': endpoint } : shown;
+  if (lacksScheme(shown))
+    note('the endpoint of the storage volume has no scheme, so it gets http://: write https:// if the server has TLS');
+
   // Drop unset and disabled properties, which StarRocks lists too.
   const enabled = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
   const secrets = enabled.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);

@@ -10,7 +10,7 @@ import { type MachineRoute, probeNode, queryFeOrFailureReason } from '../cluster
 import { isUserDatabase, readExistingTables } from '../databases.ts';
 import { readOwnRole } from '../nodes/fe-role.ts';
 import { readBucketHealth } from '../object-storage/bucket-health.ts';
-import { checkDataIsAtEndpoint } from '../object-storage/endpoint-change.ts';
+import { checkDataIsAtEndpoint, checkEndpointHasScheme } from '../object-storage/endpoint-change.ts';
 import { checkStorage } from '../object-storage/storage-check.ts';
 import type { VolumeSettings } from '../object-storage/storage-volume.ts';
 import type { FeConnectionSettings } from '../session/login.ts';
@@ -125,15 +125,17 @@ export class LiveProbes {
     const { volume, timeoutMs } = this.#access.options;
     if (volume === undefined) return [];
 
+    const warnings = checkEndpointHasScheme(volume, rows.known ? rows.value.volume?.endpoint : undefined);
     this.#isBucketByPath = (await checkStorage(route, volume, { key: 'shared_data', timeoutMs })).isByPath;
-    if (!rows.known || !rows.value.volume) return [];
+    if (!rows.known || !rows.value.volume) return warnings;
 
     const mayHaveTables = async (): Promise<boolean> => {
       const frontend = this.#access.routes.findRoute(rows.value.answering_fe) ?? route;
       const tables = await queryFeOrFailureReason(frontend, this.#access.options, sql => readExistingTables(sql));
       return !tables.known || [...tables.value].some(([database, { size }]) => isUserDatabase(database) && size > 0);
     };
-    return checkDataIsAtEndpoint(route, volume, { volume: rows.value.volume, mayHaveTables }, timeoutMs);
+    const running = { volume: rows.value.volume, mayHaveTables };
+    return [...warnings, ...(await checkDataIsAtEndpoint(route, volume, running, timeoutMs))];
   }
 
   /** Asks the bucket from one machine, if possible from that of a compute node. */

@@ -1,5 +1,5 @@
 /** A new endpoint moves no object, and StarRocks accepts one whose bucket is empty. */
-import { volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
+import { lacksScheme, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import type { StorageVolume } from '../../../planner/world/nodes/status-rows.ts';
 import type { MachineRoute } from '../cluster-state.ts';
@@ -11,6 +11,25 @@ interface RunningCluster {
   readonly volume: StorageVolume;
   /** True also if that is unknown. */
   readonly mayHaveTables: () => Promise<boolean>;
+}
+
+/**
+ * Refuses to begin with plain HTTP at an endpoint that does not ask for it. The compiler sees no endpoint under
+ * `secrets`, and does not know whether an earlier compile was ever deployed.
+ * @param endpointInUse that of the cluster's storage volume; undefined if it has none yet
+ * @returns a warning if the cluster already uses this endpoint
+ * @throws DeployError E_STORAGE
+ */
+export function checkEndpointHasScheme(declared: VolumeSettings, endpointInUse: string | undefined): string[] {
+  const properties = { ...declared.properties, ...declared.secrets };
+  if (!lacksScheme(properties)) return [];
+
+  const hint = 'Begin `aws.s3.endpoint` with `https://`, or with `http://` for a server without TLS.';
+  if (volumeEndpointOf({ ...declared, properties }) === endpointInUse)
+    return [`The endpoint of ${declared.location} has no scheme, so the tables travel in plain HTTP. ${hint}`];
+
+  const message = `The endpoint of ${declared.location} does not say whether the tables are encrypted on their way there.`;
+  throw new DeployError({ code: 'E_STORAGE', message, hint });
 }
 
 /**
