@@ -118,6 +118,8 @@ export interface AuxiliaryService {
   readonly digest: string;
   /** The virtual IP that keepalived moves between machines; absent for all other tools. */
   readonly moving_address?: string;
+  /** The loopback address of a monitoring tool that only its own machine may reach; absent if it has the host's. */
+  readonly local_address?: string;
   /** The port on which the tool listens. keepalived has no port, so its entry has HAProxy's port on the virtual IP. */
   readonly port: number;
   /** HAProxy's second port, for HTTP clients; absent for the other tools. */

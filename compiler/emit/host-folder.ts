@@ -261,12 +261,14 @@ const compiledTools = ({ images }: Cluster, host: Host, digests: DigestsByServic
   }));
 
 function portsOf(
-  { monitoring, proxy }: Host,
+  { address, monitoring, proxy }: Host,
   kind: AuxiliaryServiceKind,
-): Pick<AuxiliaryService, 'moving_address' | 'port' | 'http_port'> {
+): Pick<AuxiliaryService, 'moving_address' | 'local_address' | 'port' | 'http_port'> {
   if (kind === 'keepalived') return { moving_address: proxy?.address ?? '', port: proxy?.port ?? 0 };
   if (kind === 'haproxy') return { port: proxy?.port ?? 0, http_port: proxy?.http_port ?? 0 };
-  return { port: monitoring?.ports[kind] ?? 0 };
+
+  const local_address = monitoring?.addresses[kind] ?? address;
+  return { ...(local_address !== address && { local_address }), port: monitoring?.ports[kind] ?? 0 };
 }
 
 type Replacements = readonly (readonly [from: string | RegExp, to: (match: string) => string])[];

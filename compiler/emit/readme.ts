@@ -2,9 +2,14 @@ import { hostPort } from '../contract/address.ts';
 import type { MonitoringKind } from '../contract/cluster-json.ts';
 import { shortCommand } from '../diagnostics/command-text.ts';
 import { plural } from '../diagnostics/message-text.ts';
-import type { ClientProxy, Cluster, Host } from '../model/cluster.ts';
-import { hasAlertmanagerConfig } from '../monitoring/containers.ts';
-import { auxiliaryServiceName, auxiliaryServicesOnHost, isMonitoringTool } from '../monitoring/service-kinds.ts';
+import type { ClientProxy, Cluster, Host, MonitoringSettings } from '../model/cluster.ts';
+import { hasAlertmanagerConfig, monitoringEndpoint } from '../monitoring/containers.ts';
+import {
+  auxiliaryServiceName,
+  auxiliaryServicesOnHost,
+  isMonitoringTool,
+  monitoringKinds,
+} from '../monitoring/service-kinds.ts';
 import {
   type Caller,
   type ListeningNode,
@@ -60,12 +65,27 @@ function monitoringText({ hosts }: Cluster): string {
     return `\`monitoring/\` has this cluster's scrape targets and alert rules for Prometheus, and two dashboards that Grafana imports.
 Begin with \`monitoring/prometheus.yml\`.`;
 
-  const { ports } = host.monitoring;
-  const url = (kind: MonitoringKind): string => `<http://${hostPort(host.address, ports[kind])}>`;
+  const { monitoring } = host;
+  const url = (kind: MonitoringKind): string => `<http://${monitoringEndpoint(monitoring, kind)}>`;
   return `Grafana at ${url('grafana')} shows whether the cluster is well. Prometheus is at ${url('prometheus')}, and
-Alertmanager at ${url('alertmanager')}.${hasAlertmanagerConfig(host.monitoring) ? '' : NO_RECEIVER}
-
+Alertmanager at ${url('alertmanager')}.${hasAlertmanagerConfig(monitoring) ? '' : NO_RECEIVER}
+${tunnelText(host, monitoring)}
 \`monitoring/\` has the same targets, alerts and dashboards for a Prometheus and a Grafana of your own.`;
+}
+
+/** Says how to reach the monitoring services that listen on loopback; '' if there are none. */
+function tunnelText({ address }: Host, monitoring: MonitoringSettings): string {
+  const forwards = monitoringKinds
+    .filter(kind => monitoring.addresses[kind] !== address)
+    .map(kind => `-L ${monitoring.ports[kind]}:${monitoringEndpoint(monitoring, kind)}`);
+  if (forwards.length === 0) return '';
+
+  return `
+Only the machine ${escapeMarkdownText(address)} reaches the services on 127.0.0.1. Add these options to your \`ssh\` command for it, or
+list a service under \`monitoring.open\` in \`cluster.yaml\`:
+
+    -N ${forwards.join(' ')}
+`;
 }
 
 const NO_RECEIVER = ` Nobody gets the alerts yet: write an \`alertmanager.yml\` under
@@ -276,9 +296,15 @@ const proxyRow = (address: string, { port, http_port }: ClientProxy): string[] =
 function monitoringRows({ address, monitoring }: Host): string[][] {
   if (monitoring === null) return [];
 
-  const { grafana, prometheus, alertmanager } = monitoring.ports;
-  const ports = `${grafana} (Grafana), ${prometheus} (Prometheus), ${alertmanager} (Alertmanager)`;
-  return [['people', escapeMarkdownText(address), ports]];
+  const names = [
+    ['grafana', 'Grafana'],
+    ['prometheus', 'Prometheus'],
+    ['alertmanager', 'Alertmanager'],
+  ] as const;
+  const ports = names
+    .filter(([kind]) => monitoring.addresses[kind] === address)
+    .map(([kind, name]) => `${monitoring.ports[kind]} (${name})`);
+  return ports.length === 0 ? [] : [['people', escapeMarkdownText(address), ports.join(', ')]];
 }
 
 /**

@@ -5,6 +5,7 @@ import type {
   ClusterJson,
   CompiledHost,
   FeRole,
+  MonitoringKind,
   RegistryLogin,
 } from '../contract/cluster-json.ts';
 import type { BePorts, ClientsValues, ClusterValues, HostValues, MonitoringValues } from '../schema/cluster-yaml.ts';
@@ -56,6 +57,8 @@ export interface ClientProxy extends Omit<ClientsValues, 'hosts'> {
 
 /** Prometheus, Alertmanager and Grafana, which run on one host of the cluster. */
 export interface MonitoringSettings extends Pick<MonitoringValues, 'ports' | 'retention'> {
+  /** The address on which each service listens. None has a login, so it is loopback unless cluster.yaml opens it. */
+  readonly addresses: Readonly<Record<MonitoringKind, string>>;
   /** The files that Alertmanager mounts. If none of them is alertmanager.yml, alerts are sent nowhere. */
   readonly alertmanager_files: readonly ContainerFile[];
 }

@@ -18,13 +18,13 @@ import { prometheusConfig, prometheusTargets } from './prometheus.ts';
 import { auxiliaryServiceName, monitoringKinds } from './service-kinds.ts';
 
 /** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
-export function monitoringServices({ address, monitoring }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
+export function monitoringServices({ monitoring }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
   if (monitoring === null) return [];
 
   const settingsByKind = {
-    prometheus: prometheusSettings(address, monitoring),
-    alertmanager: alertmanagerSettings(address, monitoring),
-    grafana: grafanaSettings(address, monitoring),
+    prometheus: prometheusSettings(monitoring),
+    alertmanager: alertmanagerSettings(monitoring),
+    grafana: grafanaSettings(monitoring),
   };
   return monitoringKinds.map(kind => [
     auxiliaryServiceName(kind),
@@ -41,27 +41,31 @@ const commonSettings = (kind: MonitoringKind): ComposeService => ({
   ...loggingAndLabels(auxiliaryServiceName(kind), kind.toUpperCase()),
 });
 
+/** Returns `address:port` on which a service listens. */
+export const monitoringEndpoint = ({ addresses, ports }: MonitoringSettings, kind: MonitoringKind): string =>
+  hostPort(addresses[kind], ports[kind]);
+
 const dataVolume = (kind: MonitoringKind): string => `./data/${kind}:${AUXILIARY_SERVICE_DATA_FOLDERS[kind]}`;
 
-const prometheusSettings = (address: string, { ports, retention }: MonitoringSettings): ComposeService => ({
+const prometheusSettings = (monitoring: MonitoringSettings): ComposeService => ({
   command: [
     '--config.file=/etc/prometheus/prometheus.yml',
     // Let Prometheus reload changed files by itself, so that new rules and targets need no restart.
     '--config.auto-reload',
     `--storage.tsdb.path=${AUXILIARY_SERVICE_DATA_FOLDERS.prometheus}`,
-    `--storage.tsdb.retention.time=${retention}`,
-    ...listenFlags(address, ports.prometheus),
+    `--storage.tsdb.retention.time=${monitoring.retention}`,
+    ...listenFlags(monitoringEndpoint(monitoring, 'prometheus')),
   ],
   volumes: ['./conf/prometheus:/etc/prometheus:ro', dataVolume('prometheus')],
 });
 
-const alertmanagerSettings = (address: string, monitoring: MonitoringSettings): ComposeService => ({
+const alertmanagerSettings = (monitoring: MonitoringSettings): ComposeService => ({
   command: [
     `--config.file=${ALERTMANAGER_CONFIG}`,
     `--storage.path=${AUXILIARY_SERVICE_DATA_FOLDERS.alertmanager}`,
     // Turn off clustering: there is only one Alertmanager.
     '--cluster.listen-address=',
-    ...listenFlags(address, monitoring.ports.alertmanager),
+    ...listenFlags(monitoringEndpoint(monitoring, 'alertmanager')),
   ],
   volumes: [...composeVolumes(alertmanagerFiles(monitoring)), dataVolume('alertmanager')],
 });
@@ -87,23 +91,20 @@ receivers: [{ name: nobody }]
 `,
 };
 
-/**
- * Returns the flags that make Prometheus or Alertmanager listen only on the host's own address, because neither has a
- * login. The external URL is the base of the links in notifications.
- */
-const listenFlags = (address: string, port: number): string[] => [
-  `--web.listen-address=${hostPort(address, port)}`,
-  `--web.external-url=http://${hostPort(address, port)}/`,
+/** Returns the flags of Prometheus or Alertmanager for `address:port`. The links in notifications use the external URL. */
+const listenFlags = (endpoint: string): string[] => [
+  `--web.listen-address=${endpoint}`,
+  `--web.external-url=http://${endpoint}/`,
 ];
 
-const grafanaSettings = (address: string, { ports }: MonitoringSettings): ComposeService => ({
+const grafanaSettings = ({ addresses, ports }: MonitoringSettings): ComposeService => ({
   environment: Object.entries({
-    GF_SERVER_HTTP_ADDR: address,
-    GF_SERVER_DOMAIN: bracketIpv6(address),
+    GF_SERVER_HTTP_ADDR: addresses.grafana,
+    GF_SERVER_DOMAIN: bracketIpv6(addresses.grafana),
     GF_SERVER_HTTP_PORT: `${ports.grafana}`,
     GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: `${PROVISIONING}/dashboards/overview.json`,
-    // Docker passes the machine's HTTP proxy to every container, and that proxy may not reach this address.
-    NO_PROXY: address,
+    // Docker passes the machine's HTTP proxy to every container, and that proxy may not reach Prometheus.
+    NO_PROXY: addresses.prometheus,
     // Anonymous users may view. Logins are off, so there is no password to manage.
     GF_AUTH_ANONYMOUS_ENABLED: 'true',
     GF_AUTH_DISABLE_LOGIN_FORM: 'true',
@@ -129,18 +130,20 @@ const PROVISIONING = '/etc/grafana/provisioning';
  * Returns the files that Prometheus, Alertmanager and Grafana mount. A change of a file restarts the service that is
  * named with it. The other files are reloaded without a restart.
  */
-export function monitoringMounts(cluster: Cluster, { address, monitoring }: Host): MountedFile[] {
+export function monitoringMounts(cluster: Cluster, { monitoring }: Host): MountedFile[] {
   if (monitoring === null) return [];
 
-  const { ports } = monitoring;
   return [
-    mountedFile('conf/prometheus/prometheus.yml', prometheusConfig(cluster, hostPort(address, ports.alertmanager))),
+    mountedFile(
+      'conf/prometheus/prometheus.yml',
+      prometheusConfig(cluster, monitoringEndpoint(monitoring, 'alertmanager')),
+    ),
     mountedFile('conf/prometheus/targets.yml', prometheusTargets(cluster)),
     mountedFile('conf/prometheus/alerts.yml', renderAlertRules(cluster)),
     ...embeddedFileMounts(alertmanagerFiles(monitoring), 'starrocks-alertmanager'),
     mountedFile(
       'conf/grafana/datasources/prometheus.yml',
-      dataSource(`http://${hostPort(address, ports.prometheus)}`),
+      dataSource(`http://${monitoringEndpoint(monitoring, 'prometheus')}`),
       'starrocks-grafana',
     ),
     mountedFile('conf/grafana/dashboards/starrocks.yml', PROVIDER, 'starrocks-grafana'),

@@ -4,7 +4,7 @@ import { recordPerMonitoringTool } from '../monitoring/service-kinds.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults, type ConfLines } from '../schema/settings.ts';
 import { type Located, textValue } from '../source/node.ts';
-import { checkAddressIsListedInHosts } from './addresses.ts';
+import { checkAddressIsListedInHosts, isLoopback } from './addresses.ts';
 import { checkFileEntries, containerFiles } from './container-files.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
@@ -13,8 +13,15 @@ export function monitoringOnHost(address: string, draft: UnvalidatedCluster): Mo
   const { monitoring } = draft;
   if (monitoring?.host?.value !== address) return null;
 
-  const { ports, retention } = applyDefaults(topLevelSchemas.monitoring, monitoring);
-  return { ports, retention, alertmanager_files: containerFiles(monitoring.alertmanager_files, 'alertmanager') };
+  const { open, ports, retention } = applyDefaults(topLevelSchemas.monitoring, monitoring);
+  // The hosts of a sandbox share one computer, and each has a loopback address of its own.
+  const loopback = isLoopback(address) ? address : '127.0.0.1';
+  return {
+    addresses: recordPerMonitoringTool(kind => (open.includes(kind) ? address : loopback)),
+    ports,
+    retention,
+    alertmanager_files: containerFiles(monitoring.alertmanager_files, 'alertmanager'),
+  };
 }
 
 /**

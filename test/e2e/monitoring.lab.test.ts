@@ -38,10 +38,31 @@ describeInLab('the monitoring, deployed beside a node', () => {
     expect(rights.stdout).toBe('CapEff:\t0000000000000002\nNoNewPrivs:\t1\n');
   });
 
+  it('answers no other computer, until `open` lists a service', async () => {
+    const { address } = cluster.host(0);
+    const answers = (port: number): Promise<boolean> =>
+      fetch(`http://${address}:${port}/`).then(
+        () => true,
+        () => false,
+      );
+    const openPorts = () => Promise.all([9090, 9093, 3000].map(answers));
+    expect(await openPorts()).toEqual([false, false, false]);
+
+    const before = await cluster.containers();
+    cluster.declare({ more: { monitoring: { host: address, open: ['grafana'] } } });
+    expect(column((await cluster.deploy()).tools ?? [], 'URL')).toEqual([
+      `http://127.0.0.1:9090 on ${address}`,
+      `http://127.0.0.1:9093 on ${address}`,
+      `http://${address}:3000`,
+    ]);
+    expect(await openPorts()).toEqual([false, false, true]);
+    expect(await cluster.touchedSince(before)).toEqual([`${address} starrocks-grafana`]);
+  });
+
   it('is recreated when its settings change, removed when no longer declared, and keeps its data', async () => {
     const host = cluster.host(0);
     const before = await cluster.containers();
-    cluster.declare({ more: { monitoring: { host: host.address, retention: '90d' } } });
+    cluster.declare({ more: { monitoring: { host: host.address, open: ['grafana'], retention: '90d' } } });
     await cluster.deploy();
     expect(await cluster.touchedSince(before)).toEqual([`${host.address} starrocks-prometheus`]);
 

@@ -38,6 +38,7 @@ export const host = (address: string, more: Partial<Host> = {}): Host => ({
 
 /** What a host runs with `monitoring` and no other key. */
 export const monitoring = (more: Partial<MonitoringSettings> = {}): MonitoringSettings => ({
+  addresses: { prometheus: '127.0.0.1', alertmanager: '127.0.0.1', grafana: '127.0.0.1' },
   ports: { prometheus: 9090, alertmanager: 9093, grafana: 3000 },
   retention: '15d',
   alertmanager_files: [],

@@ -95,6 +95,30 @@ describe('the monitoring host', () => {
     ]);
   });
 
+  it('has its address in no listener and in no link between the services, unless one is open', () => {
+    const paths = ['docker-compose.yml', 'conf/prometheus/prometheus.yml', 'conf/grafana/datasources/prometheus.yml'];
+    const texts = (of: Cluster): string => paths.map(path => textOf(of, path)).join('');
+    expect(texts(watched())).not.toContain(WATCHER);
+    for (const text of ['listen-address=127.0.0.1:9090', 'listen-address=127.0.0.1:9093', 'HTTP_ADDR=127.0.0.1'])
+      expect(texts(watched())).toContain(text);
+
+    const open = watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } });
+    expect(texts(open).match(/[A-Z_]*.192\.168\.1\.20/g)).toEqual([
+      `GF_SERVER_HTTP_ADDR=${WATCHER}`,
+      `GF_SERVER_DOMAIN=${WATCHER}`,
+    ]);
+    expect(restarted(watched(), open)).toEqual(['grafana']);
+    const { tools = [] } = emitCluster(open).clusterJson.hosts[3] ?? {};
+    expect(tools.map(({ local_address }) => local_address)).toEqual(['127.0.0.1', '127.0.0.1', undefined]);
+  });
+
+  it('has a tunnel for its closed services in generated/README.md, and a port to open for the others', () => {
+    const page = renderReadme(watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } }));
+    expect(page).toContain('-N -L 9090:127.0.0.1:9090 -L 9093:127.0.0.1:9093\n');
+    expect(page).toMatch(/\| people +\| 192.168.1.20 +\| 3000 \(Grafana\) +\|/);
+    expect(renderReadme(watched())).not.toContain('| people');
+  });
+
   it('runs Grafana with anonymous access and with login disabled', () => {
     const { environment } = parse(textOf(watched(), 'docker-compose.yml')).services['starrocks-grafana'];
     expect(environment).toEqual(
@@ -118,9 +142,7 @@ describe('the monitoring host', () => {
 
   it('is described in generated/README.md, with a note while alerts have no receiver', () => {
     const unsent = 'Nobody gets the alerts yet';
-    expect(renderReadme(watched())).toContain(
-      'Grafana at <http://192.168.1.20:3000> shows whether the cluster is well.',
-    );
+    expect(renderReadme(watched())).toContain('Grafana at <http://127.0.0.1:3000> shows whether the cluster is well.');
     expect(renderReadme(watched())).toContain('["Prometheus, Alertmanager, Grafana"]');
     expect(renderReadme(watched())).toContain(unsent);
     expect(renderReadme(watched({ alertmanager_files: [file('route: {}\n')] }))).not.toContain(unsent);

@@ -25,11 +25,23 @@ describe('the `monitoring` setting of cluster.yaml', () => {
       null,
       null,
       {
+        addresses: { prometheus: '127.0.0.1', alertmanager: '127.0.0.1', grafana: '127.0.0.1' },
         ports: { prometheus: 9090, alertmanager: 9093, grafana: 3000 },
         retention: '15d',
         alertmanager_files: [],
       },
     ]);
+  });
+
+  it('opens only the services that `open` lists, and refuses another word there', () => {
+    const opening = (list: string) => withLine(`monitoring: { host: 192.168.1.12, open: ${list} }`);
+    expect(quiet(opening('[grafana]'))?.hosts[2]?.monitoring?.addresses).toEqual({
+      prometheus: '127.0.0.1',
+      alertmanager: '127.0.0.1',
+      grafana: '192.168.1.12',
+    });
+    for (const list of ['[graphana]', '[10.0.5.0/24]', 'true'])
+      expect(diagnose(opening(list))).toEqual([expect.stringMatching(/^8:\d+ E_/)]);
   });
 
   it('uses a Grafana image from a mirror registry if `images.grafana` names one', () => {

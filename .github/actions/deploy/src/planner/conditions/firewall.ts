@@ -80,5 +80,5 @@ export const FIREWALL_LETS_MACHINES_IN = conditionFromShellProbes({
 export const portsForClients = (cluster: ClusterJson, host: CompiledHost): number[] =>
   [
     ...neededPorts(cluster, ['clients'], listeningNodesOf(cluster, host)).map(({ port }) => port),
-    ...(host.tools ?? []).flatMap(tool => Object.values(openedPorts(tool))),
+    ...(host.tools ?? []).flatMap(tool => (tool.local_address === undefined ? Object.values(openedPorts(tool)) : [])),
   ].sort((a, b) => a - b);

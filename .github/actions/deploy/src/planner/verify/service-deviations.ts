@@ -282,8 +282,13 @@ const urlAndStateOf = (tool: ServicePlacement<AuxiliaryService>, after: World): 
   State: after.hosts[tool.host.address]?.known === true ? (troubleOf(tool, after) ?? 'answers') : 'unknown',
 });
 
-const urlOf = ({ host, service }: ServicePlacement<AuxiliaryService>): string =>
-  `${isProxy(service.name) ? 'mysql' : 'http'}://${hostPort(service.moving_address ?? host.address, service.port)}`;
+function urlOf({
+  host,
+  service: { name, port, moving_address, local_address },
+}: ServicePlacement<AuxiliaryService>): string {
+  if (local_address !== undefined) return `http://${hostPort(local_address, port)} on ${host.address}`;
+  return `${isProxy(name) ? 'mysql' : 'http'}://${hostPort(moving_address ?? host.address, port)}`;
+}
 
 const NO_CONTAINER = 'no container';
 const OUTDATED = 'its container has another definition';

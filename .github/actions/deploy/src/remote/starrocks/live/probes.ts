@@ -1,4 +1,4 @@
-import type { BeService, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { AuxiliaryService, BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
 import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/machines/virtual-ip.ts';
@@ -19,6 +19,11 @@ import type { ClusterAccess } from './cluster-access.ts';
 
 /** An address at which new clients connect. */
 export type ClientEndpoint = Pick<FeConnectionSettings, 'connect'>;
+
+interface ProbedService extends Pick<AuxiliaryService, 'port' | 'local_address'> {
+  readonly name: ServiceName;
+  readonly kind: Parameters<typeof probeNode>[0];
+}
 
 /** Number of nodes that are asked at the same time. */
 const PARALLEL_PROBES = 64;
@@ -66,15 +71,15 @@ export class LiveProbes {
       const route = this.#access.routes.findRoute(host.address);
       if (route === undefined) return [];
 
-      const nodes = [
+      const nodes: readonly ProbedService[] = [
         ...(host.fe === null ? [] : [{ name: host.fe.name, kind: 'fe' as const, port: host.fe.ports.query_port }]),
         ...host.be.map(be => ({ name: be.name, kind: 'be' as const, port: httpPort(host, be, cluster) })),
         ...(host.tools ?? []).filter(({ kind }) => kind !== 'keepalived'),
       ];
-      return nodes.map(async ({ name, kind, port }) => {
+      return nodes.map(async ({ name, kind, port, local_address: address = route.address }) => {
         const mayAnswer = this.#access.mayAnswer(machines, host.address, name);
         const answer = mayAnswer
-          ? await gate.run(() => probeNode(kind, route, port, this.#access.options))
+          ? await gate.run(() => probeNode(kind, { ...route, address }, port, this.#access.options))
           : knownValue(false);
         return [nodeKey(host.address, name), kind === 'fe' ? await this.#withRole(route, answer) : answer] as const;
       });
