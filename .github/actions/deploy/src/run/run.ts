@@ -68,7 +68,12 @@ import {
   undoneDeployWarnings,
   withAdviceForShallowClone,
 } from './plan/planning.ts';
-import { checkSecretsAreApproved, checkSecretsAreOneSet, compareSecrets } from './plan/secret-changes.ts';
+import {
+  checkSecretsAreApproved,
+  checkSecretsAreOneSet,
+  checkSecretsLetFrontendsLead,
+  compareSecrets,
+} from './plan/secret-changes.ts';
 import { fallbackReportForKilledRun, recordRun } from './records/audit-records.ts';
 import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './records/open-run-recorder.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
@@ -295,6 +300,10 @@ async function makePlan(run: Run, observed: World): Promise<{ readonly world: Wo
 
   updateRunState(state, { worldBefore: world, world, plan, notes: await undoneDeployWarnings(options, world, plan) });
   updateRunState(state, { secrets: await compareSecrets(options, machines, world, plan) });
+
+  const wrongSecrets = plan.problems.length > 0 ? [] : checkSecretsLetFrontendsLead(options, machines, world, plan);
+  if (wrongSecrets.length > 0) plan = { ...plan, waves: [], worldAfter: world, problems: wrongSecrets };
+  updateRunState(state, { plan });
   return { world, plan };
 }
 
@@ -345,6 +354,9 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   updateRunState(state, { secrets });
   const wrongSecrets = checkSecretsAreOneSet(secrets, options.mode) ?? checkSecretsAreApproved(options, secrets);
   if (wrongSecrets !== null) return [wrongSecrets];
+
+  const unableToLead = checkSecretsLetFrontendsLead(options, machines, world, plan);
+  if (unableToLead.length > 0) return unableToLead;
 
   const unapprovedWait = await checkWaitingStepsAreApproved({ options, machines, state });
   if (unapprovedWait !== null) return [unapprovedWait];

@@ -17,6 +17,7 @@ import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/nodes/fronte
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/nodes/member-rows.ts';
 import { asLeavingHost, countNodesByNoun, nodeServicesOf, servicePlacementsOf } from '../world/nodes/placement.ts';
 import { describeContainerDefinitionChanges } from '../world/settings/describe-changes.ts';
+import { findLeaderSettings } from '../world/settings/leader-settings.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/settings/live-changes.ts';
 import type { Step } from '../world/step.ts';
 import { findReachedMachine, IN_MAINTENANCE, nodeKey, type World } from '../world/world.ts';
@@ -250,6 +251,7 @@ function withSettings(world: World, { head, baseTextsByPath, headTextsByPath }: 
     ...world,
     change_texts_by_conf: confChangesByFile(baseTextsByPath, headTextsByPath),
     definition_changes_by_node: describeContainerDefinitionChanges(head.hosts, texts),
+    leader_settings_by_fe: findLeaderSettings(head, texts, world),
     live_changes_by_node: findLiveSettingChanges(head, texts, world),
     memory_changes_by_node: findMemoryChanges(
       head,

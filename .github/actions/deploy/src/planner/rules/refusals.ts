@@ -63,6 +63,7 @@ import { addressChangeProblems } from './machines/new-address.ts';
 import { unfinishedRecoveryProblems } from './recovery/recover-refusals.ts';
 import { imageProblems } from './releases/image-refusals.ts';
 import { versionProblems } from './releases/release-refusals.ts';
+import { unableToLeadProblems } from './settings/able-to-lead.ts';
 import { skippedEntriesProblems } from './settings/skipped-entries.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
@@ -407,6 +408,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     movedJournalPort,
     movedBackendPorts,
     addressChangeProblems,
+    view => unableToLeadProblems(view),
   ],
   start: [unfinishedRecoveryProblems, missingData, olderCopyProblems],
   restart: [clocks],

@@ -50,6 +50,8 @@ export interface World {
   readonly setting_drift_by_node?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
   /** How cluster.yaml changes the journal entries that each FE skips, by address. Other FEs are left out. */
   readonly journal_skipping_by_fe?: Readonly<Record<string, JournalSkippingChange>>;
+  /** The settings that only a new leader compares with its metadata, by address. Empty if no FE has or gets any. */
+  readonly leader_settings_by_fe?: Readonly<Record<string, LeaderSettingsOfFrontend>>;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */
@@ -179,6 +181,15 @@ export interface JournalSkippingChange {
   readonly skips_more: boolean;
   /** Journal id of the FE's newest image when the run began; null if it had none. */
   readonly image_journal_id: number | null;
+}
+
+/** The written values in each version of a machine's fe.conf that is known, by name. They may hold secrets. */
+export interface LeaderSettingsOfFrontend {
+  /** Set if the FE has started with a file that a person has edited. */
+  readonly loaded?: Readonly<Record<string, string>>;
+  /** The last deploy has brought these. */
+  readonly installed?: Readonly<Record<string, string>>;
+  readonly declared?: Readonly<Record<string, string>>;
 }
 
 /** A setting of a running node that has another value than its declared conf file gives it. */

@@ -4,6 +4,7 @@ import {
   isKeyValueFile,
 } from '../../planner/world/settings/describe-changes.ts';
 import { findJournalSkippingChanges } from '../../planner/world/settings/journal-skipping.ts';
+import { findLeaderSettings } from '../../planner/world/settings/leader-settings.ts';
 import {
   findLiveSettingChanges,
   findMemoryChanges,
@@ -42,6 +43,7 @@ export function diffSettingsAgainstMachines(
   | 'live_changes_by_node'
   | 'memory_changes_by_node'
   | 'journal_skipping_by_fe'
+  | 'leader_settings_by_fe'
 > {
   const { cluster, digests: recordedDigests = new Map() } = desired;
   const { hosts } = world;
@@ -57,6 +59,7 @@ export function diffSettingsAgainstMachines(
   return {
     change_texts_by_conf: describeKeyValueFileChanges(cluster, declaredText, deployedText),
     journal_skipping_by_fe: findJournalSkippingChanges(cluster, { declaredText, deployedText: textInPlace }, { hosts }),
+    leader_settings_by_fe: findLeaderSettings(cluster, { declaredText, deployedText }, { hosts }),
     definition_changes_by_node: describeContainerDefinitionChanges(cluster.hosts, { declaredText, deployedText }),
     live_changes_by_node: findLiveSettingChanges(cluster, { declaredText, deployedText, recordedDigests }, { hosts }),
     memory_changes_by_node: findMemoryChanges(

@@ -7,6 +7,8 @@ import type { RemedyPlace } from '#compiler/health/way-out.ts';
 import { nullOnDeployError, type Problem } from '../../base/error.ts';
 import type { PlannerIntent, Verb } from '../../base/verbs.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
+import { unableToLeadProblems } from '../../planner/rules/settings/able-to-lead.ts';
+import { buildView, EMPTY_RUN_PROGRESS } from '../../planner/world/cluster-view.ts';
 import { planProblem, type Refusal } from '../../planner/world/refusal.ts';
 import {
   adviceForOutdatedSecrets,
@@ -32,18 +34,38 @@ export async function compareSecrets(
   const steps = waves.flatMap(wave => wave.steps);
   if (steps.length > 0) await readNodeSecrets(options.desired.cluster, machines, world);
 
-  const startingNodes = steps
-    .flatMap(step => step.operations)
-    .flatMap(operation =>
-      operation.kind === 'activate' || operation.kind === 'restart' ? nodeKey(operation.host, operation.service) : [],
-    );
   const ofBucket = compareBucketKeys(options, world);
   const { hosts, service } = options.request;
   return {
     scope: { ...(hosts !== null && { host: [...hosts].join(',') }), ...(service !== null && { service }) },
-    ofNodes: machines.nodeSecrets.changesAtStartOf(new Set(startingNodes)),
+    ofNodes: machines.nodeSecrets.changesAtStartOf(startingNodesOf({ waves })),
     ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [], fresh: [] },
   };
+}
+
+const startingNodesOf = ({ waves }: Pick<Plan, 'waves'>): Set<string> =>
+  new Set(
+    waves
+      .flatMap(({ steps }) => steps.flatMap(step => step.operations))
+      .flatMap(operation =>
+        operation.kind === 'activate' || operation.kind === 'restart' ? nodeKey(operation.host, operation.service) : [],
+      ),
+  );
+
+/** Refuses a plan that gives an FE a secret with which it cannot lead. Call `compareSecrets` first, which reads them. */
+export function checkSecretsLetFrontendsLead(
+  { desired, request }: Pick<RunOptions, 'desired' | 'request'>,
+  { nodeSecrets }: Pick<ClusterMachines, 'nodeSecrets'>,
+  world: World,
+  plan: Pick<Plan, 'waves'>,
+): Refusal[] {
+  const starting = startingNodesOf(plan);
+  if (starting.size === 0) return [];
+
+  return unableToLeadProblems(buildView({ desired: desired.cluster, world, request, progress: EMPTY_RUN_PROGRESS }), {
+    stored: node => nodeSecrets.storedFileOf(node),
+    atStart: node => (starting.has(node) ? nodeSecrets.fileForEarlierDefinition(node) : undefined),
+  });
 }
 
 async function readNodeSecrets({ hosts }: ClusterJson, machines: ClusterMachines, world: World): Promise<void> {

@@ -109,6 +109,11 @@ export class NodeSecrets {
     for (const [node, file] of filesByNode) this.#filesByNode.set(node, file);
   }
 
+  /** Returns the file that a node had before the run's changes; undefined if it was not read. */
+  storedFileOf(node: string): SecretsFile | undefined {
+    return this.#filesByNode.get(node);
+  }
+
   /** Returns the file with which a node starts; it is empty for a node without secrets. */
   fileFor(node: string): SecretsFile {
     const secrets = this.#secretsOf(node);
