@@ -10,7 +10,7 @@ import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import {
   statementWithRegisteredAddress,
   withBackendAddressesFromConfig,
-} from '#deploy/planner/world/nodes/unmatched-members.ts';
+} from '#deploy/planner/world/nodes/renamed-members.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,

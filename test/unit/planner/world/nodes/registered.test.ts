@@ -4,7 +4,7 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import {
   statementWithRegisteredAddress,
   withBackendAddressesFromConfig,
-} from '#deploy/planner/world/nodes/unmatched-members.ts';
+} from '#deploy/planner/world/nodes/renamed-members.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, rowsOf, withRows } from '../../plan/worlds.ts';
 

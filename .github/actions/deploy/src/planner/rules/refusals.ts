@@ -42,11 +42,8 @@ import {
 import { howToPutPortBack, oldPort } from '../world/nodes/old-port.ts';
 import { adviceForOtherPort, describeOtherPort } from '../world/nodes/other-port.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/nodes/placement.ts';
-import {
-  didForeignStarRocksAnswer,
-  machineAddressOfMember,
-  undeclaredMembers,
-} from '../world/nodes/unmatched-members.ts';
+import { machineAddressOfMember } from '../world/nodes/renamed-members.ts';
+import { didForeignStarRocksAnswer, undeclaredMembers } from '../world/nodes/unmatched-members.ts';
 import { planProblem, type Refusal, startProblem } from '../world/refusal.ts';
 import type { World } from '../world/world.ts';
 import {

@@ -48,8 +48,8 @@ import {
 } from '../../world/nodes/other-port.ts';
 import { backendsNounOf, nodeNounOf } from '../../world/nodes/placement.ts';
 import { canSpareFrontends, quorumOf } from '../../world/nodes/quorum.ts';
+import { machineAddressOfMember, membersRegisteredByHostName } from '../../world/nodes/renamed-members.ts';
 import type { BackendRow, FrontendRow } from '../../world/nodes/status-rows.ts';
-import { machineAddressOfMember, membersRegisteredByHostName } from '../../world/nodes/unmatched-members.ts';
 import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
 import { unspreadTableAdvice } from '../../world/replicas/unspread-tables.ts';
 import type { SqlStatement } from '../../world/sql-operations.ts';

@@ -14,8 +14,8 @@ import { memoize } from '../memoize.ts';
 import { hasRecentHeartbeat } from '../nodes/member-state.ts';
 import { hasEmptyFolders, hasMembershipRecord } from '../nodes/node-state.ts';
 import { backendPlacementOf, nodeServicesOf, servicePlacementsOf } from '../nodes/placement.ts';
+import { membersRegisteredByHostName } from '../nodes/renamed-members.ts';
 import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX } from '../nodes/status-rows.ts';
-import { membersRegisteredByHostName } from '../nodes/unmatched-members.ts';
 import { findReachedMachine, type World } from '../world.ts';
 
 /**

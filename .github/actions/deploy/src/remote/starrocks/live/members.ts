@@ -3,8 +3,8 @@ import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/co
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
 import { allFrontends, readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { withBackendAddressesFromConfig } from '../../../planner/world/nodes/renamed-members.ts';
 import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows.ts';
-import { withBackendAddressesFromConfig } from '../../../planner/world/nodes/unmatched-members.ts';
 import { runsReleaseAtLeast } from '../../../planner/world/operation.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { type MachineRoute, observeCluster } from '../cluster-state.ts';
