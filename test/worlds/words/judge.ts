@@ -237,11 +237,9 @@ function omittedRun({ command }: Screen, { opening, others, text }: Reading, { s
   return isNamed ? [] : [{ kind: 'omits: run', why: `It does not name the ${run.state} run of ${run.actor}.` }];
 }
 
-/** The 0 of a deploy only promises that the cluster is as declared. */
-function wrongExitCode({ command, exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
+function wrongExitCode({ exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
   const fails = ACCESSES.some(access => tablesWhere(now, access, 'fails').length > 0);
-  const hasChecked =
-    command !== 'deploy' && opening.every(({ kind }) => kind !== 'not-checked' && kind !== 'blacklist-unread');
+  const hasChecked = opening.every(({ kind }) => kind !== 'not-checked' && kind !== 'blacklist-unread');
   return exitCode === 0 && fails && hasChecked
     ? [{ kind: 'exit-code', why: `It ends with 0 (${describeResults(now)}).` }]
     : [];
