@@ -254,7 +254,7 @@ it('the status fails while a machine is dead', async () => {
 it('the last FE recovers the cluster', async () => {
   await sandbox.host(1).kill();
   await expect.poll(() => paste('starrocks-ha plan || :'), { timeout: 120_000 }).toContain('recover');
-  await paste(shBlock('disaster-recovery.md', 'has burnt'));
+  expect(await paste(shBlock('disaster-recovery.md', 'has burnt'), { exitCode: 1 })).toContain('the outage goes on');
   expect(await sql('SHOW FRONTENDS')).toMatchObject([{ IP: sandbox.host(2).address, Role: 'LEADER' }]);
 });
 

@@ -44,9 +44,10 @@ describeInLab('the worst days of one cluster', () => {
   const repair = (words: string) => repairIn(cluster, words);
   const advisedRecovery = (code?: string) => advisedRecoveryOf(cluster, code);
 
-  async function expectRecovery(words: string): Promise<RunReport> {
+  /** @param outcome `failed` if too few BEs are left for writes */
+  async function expectRecovery(words: string, outcome: 'changed' | 'failed' = 'changed'): Promise<RunReport> {
     const report = await repair(words);
-    expect([problemsOf(report), report.outcome, column(report.frontends, 'Role')]).toEqual([[], 'changed', ['LEADER']]);
+    expect([problemsOf(report), report.outcome, column(report.frontends, 'Role')]).toEqual([[], outcome, ['LEADER']]);
     await cluster.expectAllRows();
     return report;
   }
@@ -90,7 +91,7 @@ describeInLab('the worst days of one cluster', () => {
     await must(c, 'docker kill starrocks-fe');
     expect(codesOf(await repair('deploy'))).toContain('E_RECOVERING');
 
-    await expectRecovery(words);
+    await expectRecovery(words, 'failed');
     expect(await logLines(c, 'group has been reset')).toBe(1);
     expect(await must(c, `ls -d ${META}.copy-*-recover/bdb | wc -l`)).toBe('1');
   });
@@ -153,7 +154,7 @@ describeInLab('the worst days of one cluster', () => {
     const words = await advisedRecovery();
     const [first] = (await repair('diagnose')).diagnoses;
     expect([first?.code, commandIn(first?.todo)]).toEqual(['D_MAJORITY_LOST', words]);
-    await expectRecovery(words);
+    await expectRecovery(words, 'failed');
     await expectThreeFrontendsAfterDeploy();
     await becomes(async () => (await repair('deploy')).backends.length, 3);
   });

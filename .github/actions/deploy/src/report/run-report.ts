@@ -19,8 +19,8 @@ import type { ItemResult } from './item-result.ts';
  * something to do, or a deploy has left something for a later run. `superseded`: main has a newer commit than the
  * approved one, and nothing was touched. `locked`: another run is changing the cluster, so differences mean nothing.
  * `draining`: tablets are still leaving a BE, and a later run removes it. `refused`: the run stopped before its first
- * change. `failed`: the run stopped after it, has left out a machine that does not work, or could not observe the
- * cluster.
+ * change. `failed`: the run stopped after it, has left out a machine that does not work, could not observe the
+ * cluster, or has ended while clients cannot read or write.
  */
 export type RunOutcome =
   | 'superseded'

@@ -105,6 +105,7 @@ export function runHeadlines(report: RunReport): string[] {
 export function commandResultSentence(report: RunReport): string {
   const result = runHeadlines(report).at(-1) ?? '';
   if (isVerdictTheResult(report)) return result;
+  if (failsOnlyByOutage(report)) return result;
   if (isFailedOutcome(report.outcome)) return `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
 
   const [postponed] = report.outcome === 'differs' ? (report.waiting ?? []) : [];
@@ -170,9 +171,20 @@ function outcomeSentence(report: RunReport): string {
       return `${cluster} was not checked: another run is changing it.`;
     case 'refused':
     case 'failed':
-      return `${failureTitle(report)}.`;
+      return joinSentences(`${failureTitle(report)}.`, failsOnlyByOutage(report) ? sentenceAfterSteps(report) : '');
   }
 }
+
+/** Whether the command has done its own work, and fails because clients still cannot read or write. */
+const failsOnlyByOutage = ({ mode, outcome, problems, findings, assessment }: RunReport): boolean =>
+  outcome === 'failed' &&
+  assessment?.state === 'outage' &&
+  !reportsOnCluster(mode) &&
+  problems.length === 0 &&
+  findings.every(({ severity }) => severity !== 'error');
+
+const sentenceAfterSteps = (report: RunReport): string =>
+  hasBegunSteps(report) ? (VERB_DESCRIPTIONS[report.mode].sentenceAfterChange ?? '') : '';
 
 function differsSentence(report: RunReport): string {
   const { cluster, mode, headline, steps, waiting, assessment } = report;
@@ -210,6 +222,11 @@ export function failureTitle(report: RunReport): string {
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
   if (outcome === 'refused')
     return `${cluster}: ${VERB_DESCRIPTIONS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
+
+  if (failsOnlyByOutage(report))
+    return hasBegunSteps(report)
+      ? `${cluster}: ${mode} has done its steps, but the outage goes on`
+      : `${cluster}: ${mode} has no step now that ends the outage`;
 
   const where = host === null ? '' : ` on ${host}`;
   // A command that has seen the cluster has not failed by finding a fault there.

@@ -1,8 +1,10 @@
 /** Answers questions about the changes of a report that wait for the restart window. */
+
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { isWaitForWindow } from '../planner/plan/window-plan.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
+import { worsenedByAssessment } from './outcome-by-assessment.ts';
 import type { RunReport } from './run-report.ts';
 import { hasChanges } from './verdict.ts';
 
@@ -18,14 +20,15 @@ export const hasWorkToApprove = (plan: RunReport): boolean =>
 
 /** Returns a drift check without the changes whose window is still to come, because they need nobody's attention. */
 export function withoutChangesOnTime(report: RunReport): RunReport {
-  const { mode, waiting = [], steps, problems, findings } = report;
+  const { mode, waiting = [], steps, problems, findings, assessment } = report;
   if (!VERB_DESCRIPTIONS[mode].watchesDrift || !waiting.some(isWaitForWindow)) return report;
 
   const others = waiting.filter(change => !isWaitForWindow(change));
   const stillDiffers =
     others.length + steps.length + problems.length > 0 ||
     findings.some(finding => finding.severity === 'error' || isBackupDeviation(finding));
-  return { ...report, waiting: others, outcome: stillDiffers ? report.outcome : 'converged' };
+  const outcome = stillDiffers ? report.outcome : worsenedByAssessment({ mode, outcome: 'converged', assessment });
+  return { ...report, waiting: others, outcome };
 }
 
 /** Whether a drift check has found steps that no scheduled run is about to take. */

@@ -30,11 +30,12 @@ import { failuresAmongPostponedChanges, type Step, stepTitle } from '../planner/
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import { mergeSentencesAcrossHosts } from '../report/note.ts';
+import { worsenedByAssessment } from '../report/outcome-by-assessment.ts';
 import { toPlannedStepReport } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
 import { isUnreachedHostProblem } from '../report/verdict.ts';
 import { hungNodeWarnings } from './health/hung-nodes.ts';
-import { assessRun, findingsWithLeftoversMarked, worsenedByAssessment } from './health/run-assessment.ts';
+import { assessRun, findingsWithLeftoversMarked, isOutageRequested } from './health/run-assessment.ts';
 import type { ClusterMachines } from './machines/cluster-machines.ts';
 import {
   approvableSecrets,
@@ -100,7 +101,13 @@ export function buildRunReport(
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,
     approval: state.plan === null ? null : approvalForPlan(cluster, state.plan, secrets && approvableSecrets(secrets)),
-    outcome: worsenedByAssessment(outcomeOfRun(options, state), options, assessment),
+    outcome: worsenedByAssessment({
+      mode: options.mode,
+      dryRun: options.dryRun,
+      outcome: outcomeOfRun(options, state),
+      assessment,
+      isOutageRequested: isOutageRequested(options, state),
+    }),
     ...(assessment !== null && assessmentFields(options, state, assessment)),
     ...(failsAfterSteps(state) && { partial: true }),
     ...(plan !== null && { headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; ') }),

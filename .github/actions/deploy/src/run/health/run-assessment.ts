@@ -12,8 +12,6 @@ import { adviceOfDiagnosis } from '../../diagnose/diagnosis.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import { isLeftover } from '../../planner/verify/unfinished-runs.ts';
 import { readOnlyView } from '../../planner/world/cluster-view.ts';
-import type { RunOutcome } from '../../report/run-report.ts';
-import { reportsOnCluster } from '../../report/verdict.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions, RunState } from '../run-state.ts';
 
@@ -73,22 +71,12 @@ export function findingsWithLeftoversMarked(desired: ClusterJson, { world, findi
   return findings.map(finding => (isLeftover(view, finding) ? { ...finding, leftover: true } : finding));
 }
 
-/** A command that changes nothing does not end well while clients fail or may fail, or while a run has stopped halfway. */
-export function worsenedByAssessment(
-  outcome: RunOutcome,
-  { mode, dryRun }: Pick<RunOptions, 'mode'> & { readonly dryRun?: boolean },
-  assessment: Assessment | null,
-): RunOutcome {
-  if (assessment === null || !['converged', 'unchanged', 'draining'].includes(outcome)) return outcome;
-
-  const { state, unfinished, verdict } = assessment;
-  if (state === 'outage' && reportsOnCluster(mode))
-    return mode === 'status' || mode === 'verify' ? 'failed' : 'differs';
-  if (state === 'unknown' && reportsOnCluster(mode)) return 'differs';
-  if (unfinished[0]?.state === 'running') return outcome;
-  if (mode === 'diagnose') return verdict.length > 0 ? 'differs' : outcome;
-
-  // Even a deploy without a step ends such a run.
-  const previewsDeploy = mode === 'plan' || (mode === 'deploy' && dryRun === true);
-  return unfinished.length > 0 && (reportsOnCluster(mode) || previewsDeploy) ? 'differs' : outcome;
+/** A `stop` asks for the outage of the whole cluster, and for what its own stops cause. It excuses no earlier one. */
+export function isOutageRequested(
+  { desired, request }: Pick<RunOptions, 'desired'> & Partial<Pick<RunOptions, 'request'>>,
+  { worldBefore }: RunState,
+): boolean {
+  if (request?.intent !== 'stop' || worldBefore === null) return false;
+  if (request.hosts === null && request.service === null) return true;
+  return assessDeclaredCluster(readOnlyView(desired.cluster, worldBefore)).state !== 'outage';
 }
