@@ -6,6 +6,7 @@ import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { renderReadme } from '#compiler/emit/readme.ts';
 import type { Cluster, MonitoringSettings } from '#compiler/model/cluster.ts';
+import { portsForClients } from '#deploy/planner/conditions/firewall.ts';
 import { cluster, host, monitoring, withHost } from './sample.ts';
 import { scratch } from './scratch.ts';
 
@@ -110,6 +111,11 @@ describe('the monitoring host', () => {
     expect(restarted(watched(), open)).toEqual(['grafana']);
     const { tools = [] } = emitCluster(open).clusterJson.hosts[3] ?? {};
     expect(tools.map(({ local_address }) => local_address)).toEqual(['127.0.0.1', '127.0.0.1', undefined]);
+  });
+
+  it('has only its open services among the ports that `doctor` names for clients', () => {
+    const { clusterJson } = emitCluster(watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } }));
+    expect(clusterJson.hosts.slice(3).flatMap(watcher => portsForClients(clusterJson, watcher))).toEqual([3000]);
   });
 
   it('has a tunnel for its closed services in generated/README.md, and a port to open for the others', () => {

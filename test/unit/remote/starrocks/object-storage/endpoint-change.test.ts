@@ -1,10 +1,14 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import type { ClusterAccess } from '#deploy/remote/starrocks/live/cluster-access.ts';
+import { LiveProbes } from '#deploy/remote/starrocks/live/probes.ts';
 import {
   checkDataIsAtEndpoint,
   checkEndpointHasScheme,
 } from '#deploy/remote/starrocks/object-storage/endpoint-change.ts';
+import type { VolumeSettings } from '#deploy/remote/starrocks/object-storage/storage-volume.ts';
 import { type S3Server, startS3 } from '../../../../sandbox/s3.ts';
 
 let old: S3Server;
@@ -112,4 +116,18 @@ it('a secret endpoint without a scheme is refused, unless the cluster already us
     expect(check('minio:9000', inUse)).toThrow('does not say whether the tables are encrypted');
   expect(check('minio:9000', 'http://minio:9000')()).toEqual([expect.stringMatching(/^(?!.*minio).*plain HTTP/)]);
   expect([check('http://minio:9000')(), check('https://minio:9000')()]).toEqual([[], []]);
+});
+
+it('the check before a bootstrap sends nothing to an endpoint without a scheme', async () => {
+  const secrets = {
+    'aws.s3.endpoint': next.endpoint.replace('http://', ''),
+    'aws.s3.access_key': next.keys.access_key,
+    'aws.s3.secret_key': next.keys.secret_key,
+  };
+  const volume: VolumeSettings = { location: 's3://starrocks/data', properties: {}, secrets };
+  const probes = new LiveProbes({ options: { volume, timeoutMs: 60_000 } } as ClusterAccess);
+  const route = { address: '10.0.0.1', forward: vi.fn(forward), clock_skew_ms: 0 };
+
+  await expect(probes.checkVolume(route, unknownWithReason('no FE runs'))).rejects.toThrow('does not say whether');
+  expect(route.forward).not.toHaveBeenCalled();
 });
