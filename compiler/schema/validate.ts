@@ -245,7 +245,8 @@ function hintForType(types: readonly string[], place: ErrorPlace): string {
   const { node, schema } = place;
   const suggestion = suggestValue(node, schema);
   // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
-  const key = node.kind !== 'scalar' && schema.enum !== undefined ? `${place.keyPath.split('.').at(-1)}: ` : '';
+  const showsKey = node.kind !== 'scalar' && schema.enum !== undefined && !place.keyPath.endsWith('[]');
+  const key = showsKey ? `${place.keyPath.split('.').at(-1)}: ` : '';
   if (suggestion !== undefined) return `Write \`${key}${suggestion}\`.`;
   if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.sourceText)) return 'Delete it.';
 
