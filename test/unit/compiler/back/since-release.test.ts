@@ -170,8 +170,18 @@ describe.skipIf(!there)('an update from starrocks-ha 0.2.0 restarts nothing', ()
     for (const release of RELEASES) {
       const text = `cluster: sales\nstarrocks: { version: ${release} }\nmaster_host: 10.0.0.1\n${rest}\n`;
       const before = withoutRestart({ file: 'cluster.yaml', text, previous: null });
-      expect(digests(afterUpdate(before, text)), release).toEqual(digests(before));
+      const keptOpen = text.replace('monitoring: {', 'monitoring: { open: [grafana, prometheus, alertmanager],');
+      expect(digests(afterUpdate(before, keptOpen)), release).toEqual(digests(before));
     }
+  });
+
+  it('but the monitoring, which it closes unless cluster.yaml keeps it open', () => {
+    const text = `cluster: sales\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\n${SETTINGS['with settings']}\n`;
+    const before = withoutRestart({ file: 'cluster.yaml', text, previous: null });
+    const [old = {}, now = {}] = [before, afterUpdate(before, text)].map(digests);
+    expect(Object.keys(old).filter(name => old[name] !== now[name])).toEqual(
+      ['prometheus', 'alertmanager', 'grafana'].map(kind => `10.0.0.3 starrocks-${kind}`),
+    );
   });
 });
 
