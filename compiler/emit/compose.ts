@@ -11,8 +11,10 @@ import {
   beFolderName,
   beLogHostPath,
   beServiceName,
+  beStateFolderName,
   feMountSources,
   STARROCKS_ROOT,
+  STATE_MOUNT,
   storageContainerPath,
 } from './service-folders.ts';
 
@@ -58,9 +60,9 @@ function containerCommand(
   const wrappers: string[] = [];
   if (names.length > 0) wrappers.push('bash', `${bin}/with-names.sh`, ...names, '--');
   if (Object.keys(secrets).length > 0)
-    wrappers.push('bash', `${bin}/with-secrets.sh`, `${STARROCKS_ROOT}/run/state/${service}/secrets`);
-  // be-entrypoint.sh keeps the state of a compute node in the folder be-cn.
-  if (run_as !== null) wrappers.push('bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? 'be-cn' : service);
+    wrappers.push('bash', `${bin}/with-secrets.sh`, `${STATE_MOUNT}/${service}/secrets`);
+  if (run_as !== null)
+    wrappers.push('bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? beStateFolderName(service) : service);
 
   return [...wrappers, 'bash', `${bin}/${entrypoint}`];
 }
@@ -103,6 +105,9 @@ function commonSettings(name: string, prefix: string): ComposeService {
   };
 }
 
+/** A program with the setuid bit does not make a user of the container root. */
+const NO_NEW_PRIVILEGES: ComposeService = { security_opt: ['no-new-privileges:true'] };
+
 /**
  * Returns the common settings of a tool's container. It runs as root, because Docker creates its data folder for root,
  * but keeps only the capability to read and write files, and those in `capabilities`.
@@ -115,7 +120,7 @@ export const leastPrivilegeComposeSettings = (
   user: 'root',
   cap_drop: ['ALL'],
   cap_add: ['DAC_OVERRIDE', ...capabilities],
-  security_opt: ['no-new-privileges:true'],
+  ...NO_NEW_PRIVILEGES,
 });
 
 /**
@@ -162,11 +167,14 @@ export const loggingAndLabels = (name: string, prefix: string, logSize = '500M')
   },
 });
 
+const stateVolume = (folder: string): string => `./state/${folder}:${STATE_MOUNT}/${folder}`;
+
 function feService(host: Host, fe: Fe): ComposeService {
   const sources = feMountSources(host);
   return {
     ...commonSettings('starrocks-fe', 'FE'),
     command: containerCommand('fe-entrypoint.sh', 'fe', host, fe),
+    ...NO_NEW_PRIVILEGES,
     ...processSettings(host, 'fe'),
     ...memoryNodesExtension(host.resources.memory_nodes),
     ...nodeLimits('starrocks-fe', 'FE', `${FE_STOP_SECONDS}s`, host),
@@ -177,10 +185,10 @@ function feService(host: Host, fe: Fe): ComposeService {
       `${sources.log}:${STARROCKS_ROOT}/fe/log`,
       // Mount fe.conf's folder outside fe/conf. A mount there would hide StarRocks' other files in that folder, without
       // which the FE fails or works only in part.
-      `./conf/fe:${STARROCKS_ROOT}/run/conf/fe`,
+      `./conf/fe:${STARROCKS_ROOT}/run/conf/fe:ro`,
       `./run/bin:${STARROCKS_ROOT}/run/bin:ro`,
       `./starrocks-fe.env:${STARROCKS_ROOT}/run/starrocks-fe.env:ro`,
-      `./state:${STARROCKS_ROOT}/run/state`,
+      stateVolume('fe'),
       `${sources.state}:${STARROCKS_ROOT}/run/state-copy`,
       ...composeVolumes(fe.files),
     ],
@@ -207,6 +215,7 @@ function beService(host: Host, be: Be): ComposeService {
   return {
     ...commonSettings(name, prefix),
     command: containerCommand('be-entrypoint.sh', beFolderName(index), host, be),
+    ...NO_NEW_PRIVILEGES,
     ...processSettings(host, 'be'),
     ...(cpuset !== null && { cpuset }),
     ...memoryNodesExtension(memory_nodes),
@@ -215,10 +224,12 @@ function beService(host: Host, be: Be): ComposeService {
       ...storage,
       `${beLogHostPath(be)}:${STARROCKS_ROOT}/be/log`,
       ...(be.folders.spill === null ? [] : [`${be.folders.spill}:${BE_SPILL_MOUNT}`]),
-      `./conf/${beFolderName(index)}:${STARROCKS_ROOT}/run/conf/be`,
-      `./run/bin:${STARROCKS_ROOT}/run/bin`,
+      `./conf/${beFolderName(index)}:${STARROCKS_ROOT}/run/conf/be:ro`,
+      `./run/bin:${STARROCKS_ROOT}/run/bin:ro`,
       `./${name}.env:${STARROCKS_ROOT}/run/starrocks-be.env:ro`,
-      `./state:${STARROCKS_ROOT}/run/state`,
+      stateVolume(beStateFolderName(index)),
+      // A deploy writes the secrets of a compute node into another folder than its start script uses.
+      ...(index === 'cn' ? [`${stateVolume('cn')}:ro`] : []),
       `\${${prefix}_STATE}:${STARROCKS_ROOT}/run/state-copy`,
       ...composeVolumes(be.files),
     ],

@@ -51,6 +51,8 @@ export interface ReleaseChangeNeedingNewContainer {
 
 /** All changes of this program that take effect only in a recreated container, the newest first. */
 export const CONTAINER_CHANGES: readonly ReleaseChangeNeedingNewContainer[] = [
+  { release: '0.12.0', kind: 'fe', benefit: 'a confined container' },
+  { release: '0.12.0', kind: 'be', benefit: 'a confined container' },
   { release: '0.4.0', kind: 'fe', benefit: 'UTF-8 for names in backups' },
   { release: '0.4.0', kind: 'be', benefit: 'log files on the machine' },
   { release: '0.4.0', kind: 'fe', benefit: 'a quicker repair of replicas' },

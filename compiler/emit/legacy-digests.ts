@@ -148,6 +148,22 @@ export function toV020FileLayout(path: string, text: string): string {
   return [...knownLines, ...settings.values(), ...userLines, ''].join('\n');
 }
 
+/**
+ * Turns the Compose service of a node into the one that releases up to 0.11.0 wrote, which confined a node less. So the
+ * confinement changes no digest, even if the same update changes cluster.yaml. It waits for a new container.
+ * @param json of the service, with relative paths
+ */
+export function withoutConfinement(json: string): string {
+  const ownStateFolders = /"\.\/state\/[\w-]+:\/opt\/starrocks\/run\/state\/[\w-]+",("\.\/state\/cn:[^"]*",)?/;
+  if (!ownStateFolders.test(json)) return json;
+
+  return json
+    .replace(ownStateFolders, '"./state:/opt/starrocks/run/state",')
+    .replace('"security_opt":["no-new-privileges:true"],', '')
+    .replace(/(:\/opt\/starrocks\/run\/conf\/fe):ro"/, '$1"')
+    .replace(/(:\/opt\/starrocks\/run\/conf\/be):ro(","[^"]*\/run\/bin):ro"/, '$1$2"');
+}
+
 /** Returns the hash of a mounted file, which becomes part of the digest of each service that mounts the file. */
 export function mountedFileDigest(path: string, text: string): string {
   const code = linesWithoutCommentsOrBlanks(text).join('\n');

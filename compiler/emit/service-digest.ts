@@ -9,6 +9,7 @@ import {
   fileDigestAsInV010,
   linesWithoutCommentsOrBlanks,
   toV020FileLayout,
+  withoutConfinement,
 } from './legacy-digests.ts';
 import type { MountedFile } from './mounted-file.ts';
 import { composeServiceJson, type RenderCache } from './render-cache.ts';
@@ -129,7 +130,7 @@ function digestInput(
  * does. A change of deploy_dir therefore changes the digest too.
  */
 const renderDefinition = ({ definitionJson, env, deploy_dir }: ServiceDigestInputs): string =>
-  definitionJson
+  withoutConfinement(definitionJson)
     // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
     .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (match, name?: string) => (name === undefined ? match : String(env[name])))
     // Make paths that begin with `./` absolute. An escaped quote is inside a value, and begins no path.

@@ -19,6 +19,15 @@ export function beServiceName(index: BeIndex): ServiceName {
 /** `be`, `be-1` …, `cn`: the name of a BE's folders under conf/, log/ and data/. */
 export const beFolderName = (index: BeIndex): string => beServiceName(index).replace('starrocks-', '');
 
+/** The folder in state/ in which the start script of a BE or a compute node keeps its records. */
+export const beStateFolderName = (index: BeIndex): string => (index === 'cn' ? 'be-cn' : beFolderName(index));
+
+/**
+ * The place of state/ in a container. A node gets only its own folders of it, because the others hold the secrets of
+ * other nodes, and the records that runs trust. Containers from 0.11.0 and earlier mount all of it.
+ */
+export const STATE_MOUNT = `${STARROCKS_ROOT}/run/state`;
+
 /** Tells whether a path in the folder of a host is the conf file of an FE, a BE or a compute node. */
 export const isConfFile = (path: string): boolean => /^conf\/[^/]+\/(fe|be|cn)\.conf$/.test(path);
 
@@ -63,13 +72,14 @@ export function feMountedFolders(host: Host): MountedFolder[] {
     { use: 'log', host: onMachine(host, sources.log), container: `${STARROCKS_ROOT}/fe/log` },
     { use: 'conf', host: onMachine(host, './conf/fe'), container: `${STARROCKS_ROOT}/run/conf/fe` },
     { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
-    { use: 'state', host: onMachine(host, './state'), container: `${STARROCKS_ROOT}/run/state` },
+    { use: 'state', host: onMachine(host, './state/fe'), container: `${STATE_MOUNT}/fe` },
     { use: 'state-copy', host: onMachine(host, sources.state), container: `${STARROCKS_ROOT}/run/state-copy` },
   ];
 }
 
 export function beMountedFolders(host: Host, be: Be): MountedFolder[] {
   const folder = beFolderName(be.index);
+  const state = beStateFolderName(be.index);
   const storage = be.storage.map(
     (_, position): MountedFolder => ({
       use: 'storage',
@@ -86,7 +96,7 @@ export function beMountedFolders(host: Host, be: Be): MountedFolder[] {
     { use: 'log', host: onMachine(host, beLogHostPath(be)), container: `${STARROCKS_ROOT}/be/log` },
     { use: 'conf', host: onMachine(host, `./conf/${folder}`), container: `${STARROCKS_ROOT}/run/conf/be` },
     { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
-    { use: 'state', host: onMachine(host, './state'), container: `${STARROCKS_ROOT}/run/state` },
+    { use: 'state', host: onMachine(host, `./state/${state}`), container: `${STATE_MOUNT}/${state}` },
     {
       use: 'state-copy',
       host: onMachine(host, beStateBackupHostPath(be)),

@@ -98,6 +98,10 @@ remember() { # remember NAME TEXT
 
 member() { cat "$STATE/member" 2>/dev/null || cat "$COPY/member" 2>/dev/null; }
 
+# neighbours owner|peer: a container sees no records of other nodes, so a deploy copies from them the ids of the machine's
+# other BEs, and the FEs that the machine knows. A container from 0.11.0 or earlier still sees the records themselves.
+neighbours() { sed -n "s/^$1 //p" "$STATE/neighbours" 2>/dev/null || true; }
+
 paths() { tr ':' '\n' <<<"$BE_STORAGE_PATHS"; }
 
 # StarRocks writes `<cluster id>-<release>` into this file (cluster_id_mgr.cpp); it is empty until the first heartbeat.
@@ -150,12 +154,19 @@ owner_of() { head -n 1 "$1/$OWNER" 2>/dev/null || true; }
 
 recorded_owner() { [[ ! -e $1/member ]] || owner_of "$1"; } # recorded_owner STATE
 
+# is_of_other_member ID
+is_of_other_member() {
+  local state
+  for state in "$RUN"/state/be*; do [[ $state == "$STATE" || $(recorded_owner "$state") != "$1" ]] || return 0; done
+  [[ $'\n'$(neighbours owner)$'\n' == *$'\n'"$1"$'\n'* ]]
+}
+
 # is_left_behind FOLDER: succeeds for the emptied folder of a BE that has left, which any BE may take. It holds no
 # `data/<shard>/<tablet>`, no member has its id, and it is not in the place of a folder that carried data of this BE.
 is_left_behind() {
-  local state
   [[ -z $(find "$1/data" -mindepth 2 -maxdepth 2 -print -quit 2>&1) ]] || return 1
-  for state in "$RUN"/state/be*; do [[ $(recorded_owner "$state") != "$(owner_of "$1")" ]] || return 1; done
+  [[ $(recorded_owner "$STATE") != "$(owner_of "$1")" ]] || return 1
+  ! is_of_other_member "$(owner_of "$1")" || return 1
   ! grep -qsxF "$1" "$STATE/member" "$COPY/member"
 }
 
@@ -169,13 +180,13 @@ own_id() {
 
 # Prints the first storage folder that belongs to another BE.
 misplaced_folder() {
-  local path state id own others=''
+  local path id own
   own=$(own_id)
   [[ -n $own ]] || return 0
-  for state in "$RUN"/state/be*; do [[ $state == "$STATE" ]] || others+=" $(recorded_owner "$state")"; done
   while read -r path; do
     id=$(current_owner "$path")
-    if [[ -n $id && ($id != "$own" || "$others " == *" $id "*) ]]; then echo "$path" && return; fi
+    [[ -n $id ]] || continue
+    if [[ $id != "$own" ]] || is_of_other_member "$id"; then echo "$path" && return; fi
   done < <(paths)
 }
 
@@ -211,8 +222,8 @@ registered() { columns IP HeartbeatPort | grep -qxF "$HOST_IP $HEARTBEAT_PORT"; 
 # Prints all FEs that this machine knows: from the env file, from a deploy or the FE on this machine, and from earlier
 # registrations. Any of them will do, and FE_HOST may be down.
 frontends() {
-  { echo "$FE_HOST"; cat "$RUN/state/fe/peers" "$STATE/peers" "$COPY/peers" 2>/dev/null || true; } | grep -E "$address" |
-    sort -u
+  { echo "$FE_HOST"; neighbours peer; cat "$RUN/state/fe/peers" "$STATE/peers" "$COPY/peers" 2>/dev/null || true; } |
+    grep -E "$address" | sort -u
 }
 
 remember_frontends() { # remember_frontends HOST

@@ -171,7 +171,7 @@ describeInLab('the other accounts of a machine', () => {
 
     afterAll(() => rmSync(oldProgram, { recursive: true, force: true }));
 
-    it('lets them read its journal, tablets and audit log, also after a deploy with this version', async () => {
+    it('lets them read its journal and tablets until a deploy with this version, and its audit log after it', async () => {
       await cluster.wipe();
       await must(cluster.host(0), 'rm -rf /disk');
       unpackRelease('0.10.0', oldProgram);
@@ -192,14 +192,18 @@ describeInLab('the other accounts of a machine', () => {
       await loadTable();
       containers = await cluster.containers();
 
+      // The stand-in writes no file with the metadata of tablets.
+      const storageFile = isReal ? /^\/disk\/be\/meta\//m : /^\/disk\/be\/cluster_id$/m;
+      const dataFiles = [/^\/disk\/meta\/bdb\//m, storageFile, /data\/be\/storage\//];
+      const readableBefore = (await readableFiles()).join('\n');
+      for (const file of dataFiles) expect(readableBefore).toMatch(file);
+
       declare(1);
       expect(problemsOf(await cluster.run('deploy'))).toEqual([]);
 
       const readable = (await readableFiles()).join('\n');
-      // The stand-in writes no file with the metadata of tablets.
-      const storageFile = isReal ? /^\/disk\/be\/meta\//m : /^\/disk\/be\/cluster_id$/m;
-      for (const file of [/^\/disk\/meta\/bdb\//m, storageFile, /fe\.audit\.log/, /data\/be\/storage\//])
-        expect(readable).toMatch(file);
+      for (const file of dataFiles) expect(readable).not.toMatch(file);
+      expect(readable).toMatch(/fe\.audit\.log/);
       expect(await doctorSays()).toEqual(['warn', 'warn']);
     });
 

@@ -8,6 +8,8 @@ services:
     command:
       - bash
       - /opt/starrocks/run/bin/fe-entrypoint.sh
+    security_opt:
+      - no-new-privileges:true
     restart: unless-stopped
     stop_grace_period: 60s
     mem_limit: ${FE_CONTAINER_MEMORY}
@@ -31,10 +33,10 @@ services:
       - ./data/fe/meta:/opt/starrocks/fe/meta
       - ./data/fe/plugins:/opt/starrocks/fe/plugins
       - ./log/fe:/opt/starrocks/fe/log
-      - ./conf/fe:/opt/starrocks/run/conf/fe
+      - ./conf/fe:/opt/starrocks/run/conf/fe:ro
       - ./run/bin:/opt/starrocks/run/bin:ro
       - ./starrocks-fe.env:/opt/starrocks/run/starrocks-fe.env:ro
-      - ./state:/opt/starrocks/run/state
+      - ./state/fe:/opt/starrocks/run/state/fe
       - ./data/fe/state:/opt/starrocks/run/state-copy
     healthcheck:
       test:
@@ -55,6 +57,8 @@ services:
     command:
       - bash
       - /opt/starrocks/run/bin/be-entrypoint.sh
+    security_opt:
+      - no-new-privileges:true
     restart: unless-stopped
     stop_grace_period: 120s
     mem_limit: ${BE_CONTAINER_MEMORY}
@@ -77,10 +81,10 @@ services:
     volumes:
       - ${BE_STORAGE_0}:/opt/starrocks/be/storage
       - ./log/be:/opt/starrocks/be/log
-      - ./conf/be:/opt/starrocks/run/conf/be
-      - ./run/bin:/opt/starrocks/run/bin
+      - ./conf/be:/opt/starrocks/run/conf/be:ro
+      - ./run/bin:/opt/starrocks/run/bin:ro
       - ./starrocks-be.env:/opt/starrocks/run/starrocks-be.env:ro
-      - ./state:/opt/starrocks/run/state
+      - ./state/be:/opt/starrocks/run/state/be
       - ${BE_STATE}:/opt/starrocks/run/state-copy
     healthcheck:
       test:

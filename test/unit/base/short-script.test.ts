@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { minifyScript } from '#deploy/base/shell-text.ts';
-import observeScript from '#deploy/remote/machine/observation/observe.sh';
+import { OBSERVE_SCRIPT } from '#deploy/remote/machine/observation/observation.ts';
 import { SESSION_SCRIPT } from '#deploy/remote/machine/session/session.ts';
 
 it('minifyScript removes indentation, empty lines and comment-only lines', () => {
@@ -12,7 +12,7 @@ it('minifyScript removes indentation, empty lines and comment-only lines', () =>
 // A session gets the observe script on its standard input, so no command holds both.
 it.each([
   ['session', SESSION_SCRIPT],
-  ['observe', minifyScript(observeScript)],
+  ['observe', minifyScript(OBSERVE_SCRIPT)],
 ])('the minified %s script stays under 32,500 bytes, to fit the command limit of small SSH servers', (_, script) => {
   expect(Buffer.byteLength(shellQuote(script))).toBeLessThan(32_500);
 });

@@ -309,6 +309,10 @@ ${last}
           'the id of another BE of the machine',
           () => ({ 'run/state/be-1/member': '7', 'run/state/be-1/starrocks-ha.owner': 'theirs', [own]: 'theirs' }),
         ],
+        [
+          'the id of another BE whose records it cannot see',
+          () => ({ 'run/state/be/neighbours': 'peer 10.0.0.3\nowner theirs', [own]: 'theirs' }),
+        ],
       ])('keeps the BE from starting with a folder that has %s', async (_, files) => {
         ranBefore(files());
         const { log } = c.start('be-entrypoint.sh');
@@ -328,6 +332,13 @@ ${last}
         c.start('be-entrypoint.sh');
         await started();
         await expect.poll(() => c.read('be/storage-1/starrocks-ha.owner'), { timeout: 5000 }).toBe('mine\n');
+      });
+
+      it('keeps the BE from taking the empty disk of another member', async () => {
+        addDiskOfRemovedBackend();
+        c.write('run/state/be/neighbours', 'owner gone\n');
+        const { log } = c.start('be-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*storage-1 holds the data of another BE/);
       });
 
       it('keeps the BE from starting with the tablets of a removed BE', async () => {
@@ -719,11 +730,11 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD BACKEND "${SELF}:9050"`]);
       });
 
-      it.each(['run/state/fe/peers', 'run/state/be/peers', 'run/state-copy/peers'])(
+      it.each(['run/state/be/neighbours', 'run/state/fe/peers', 'run/state/be/peers', 'run/state-copy/peers'])(
         "with empty storage registers through an FE listed in %s while the cluster's first FE is down",
         async file => {
           c.write('answers/sql-up', '10.0.0.3\n');
-          c.write(file, '10.0.0.3\n');
+          c.write(file, file.endsWith('neighbours') ? 'peer 10.0.0.3\n' : '10.0.0.3\n');
           c.write('answers/backends', backends([]));
           c.write('answers/after/backends', backends([[SELF, '9050']]));
           c.start('be-entrypoint.sh');

@@ -15,6 +15,7 @@ describe('docker-compose.yml', () => {
       container_name: 'starrocks-fe',
       network_mode: 'host',
       command: ['bash', '/opt/starrocks/run/bin/fe-entrypoint.sh'],
+      security_opt: ['no-new-privileges:true'],
       restart: 'unless-stopped',
       stop_grace_period: '60s',
       mem_limit: '${FE_CONTAINER_MEMORY}',
@@ -29,10 +30,10 @@ describe('docker-compose.yml', () => {
         './data/fe/meta:/opt/starrocks/fe/meta',
         './data/fe/plugins:/opt/starrocks/fe/plugins',
         './log/fe:/opt/starrocks/fe/log',
-        './conf/fe:/opt/starrocks/run/conf/fe',
+        './conf/fe:/opt/starrocks/run/conf/fe:ro',
         './run/bin:/opt/starrocks/run/bin:ro',
         './starrocks-fe.env:/opt/starrocks/run/starrocks-fe.env:ro',
-        './state:/opt/starrocks/run/state',
+        './state/fe:/opt/starrocks/run/state/fe',
         './data/fe/state:/opt/starrocks/run/state-copy',
       ],
       healthcheck: {
@@ -49,17 +50,18 @@ describe('docker-compose.yml', () => {
     expect(textOf(cluster())).not.toContain('extra_hosts');
   });
 
-  it('gives a BE its storage, its writable scripts, and time to stop', () => {
+  it('gives a BE its storage, only its own state, scripts that it cannot change, and time to stop', () => {
     expect(servicesOf(cluster())['starrocks-be']).toMatchObject({
       command: ['bash', '/opt/starrocks/run/bin/be-entrypoint.sh'],
+      security_opt: ['no-new-privileges:true'],
       stop_grace_period: '120s',
       volumes: [
         '${BE_STORAGE_0}:/opt/starrocks/be/storage',
         './log/be:/opt/starrocks/be/log',
-        './conf/be:/opt/starrocks/run/conf/be',
-        './run/bin:/opt/starrocks/run/bin',
+        './conf/be:/opt/starrocks/run/conf/be:ro',
+        './run/bin:/opt/starrocks/run/bin:ro',
         './starrocks-be.env:/opt/starrocks/run/starrocks-be.env:ro',
-        './state:/opt/starrocks/run/state',
+        './state/be:/opt/starrocks/run/state/be',
         '${BE_STATE}:/opt/starrocks/run/state-copy',
       ],
       healthcheck: {
@@ -81,10 +83,10 @@ describe('docker-compose.yml', () => {
       volumes: [
         '${BE_1_STORAGE_0}:/opt/starrocks/be/storage',
         './log/be-1:/opt/starrocks/be/log',
-        './conf/be-1:/opt/starrocks/run/conf/be',
-        './run/bin:/opt/starrocks/run/bin',
+        './conf/be-1:/opt/starrocks/run/conf/be:ro',
+        './run/bin:/opt/starrocks/run/bin:ro',
         './starrocks-be-1.env:/opt/starrocks/run/starrocks-be.env:ro',
-        './state:/opt/starrocks/run/state',
+        './state/be-1:/opt/starrocks/run/state/be-1',
         '${BE_1_STATE}:/opt/starrocks/run/state-copy',
       ],
     });

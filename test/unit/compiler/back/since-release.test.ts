@@ -55,6 +55,11 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
   'StarRocks 3.5 has no such setting any more, and before it was the default.': [
     /^conf\/fe\/fe\.conf: -mysql_service_nio_enabled = true$/,
   ],
+  'A node sees only its own state, and can neither change our programs nor gain privileges.': [
+    /^docker-compose\.yml: \+ +(security_opt:|- no-new-privileges:true)$/,
+    /^docker-compose\.yml: - +- \.\/(state|run\/bin|conf\/[\w-]+):[\w/]+$/,
+    /^docker-compose\.yml: \+ +- \.\/(state\/[\w-]+:[\w/-]+|(run\/bin|conf\/[\w-]+):[\w/]+:ro)$/,
+  ],
   'A proxy of the machine does not make a container unhealthy.': [/^docker-compose\.yml: \+ +- (--noproxy|"\*")$/],
 };
 

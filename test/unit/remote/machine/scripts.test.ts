@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
+import { OBSERVE_SCRIPT } from '#deploy/remote/machine/observation/observation.ts';
 import { PROBE_SCRIPT } from '#deploy/remote/machine/observation/probe.ts';
 import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session/session.ts';
 import { usual } from './usual-commands.ts';
@@ -28,12 +29,15 @@ it('the session script has a function for each operation on a machine', () => {
 
 describe.skipIf(!installed)('the scripts of hosts and containers (by shellcheck)', () => {
   const isPart = (file: string) =>
-    [SESSION_SCRIPT_WITH_ALL_OPERATIONS, PROBE_SCRIPT].some(whole => whole.includes(readFileSync(file, 'utf8')));
+    [SESSION_SCRIPT_WITH_ALL_OPERATIONS, PROBE_SCRIPT, OBSERVE_SCRIPT].some(whole =>
+      whole.includes(readFileSync(file, 'utf8')),
+    );
   // Shellcheck cannot see that take_arguments sets the variables that it names, but it knows that of `read`.
   const session = SESSION_SCRIPT_WITH_ALL_OPERATIONS.replace(/^( +)take_arguments /gm, '$1read -r ');
   it.each([
     ...onHosts.filter(file => !isPart(file)).map(file => ['dash', file, readFileSync(file)] as const),
     ['dash', 'a whole session', Buffer.from(session)] as const,
+    ['dash', 'a whole observation', Buffer.from(OBSERVE_SCRIPT)] as const,
     ['dash', 'a whole probe', Buffer.from(PROBE_SCRIPT)] as const,
     ...inContainers.map(file => ['bash', file, readFileSync(file)] as const),
   ])('have no findings as %s: %s', (shell, _, input) => {

@@ -180,6 +180,7 @@ function paceOf(waves: readonly WaveReport[]): string {
 const ACTION_PHRASES: Partial<Record<StepAction, string>> = {
   move: 'move the data of',
   claim: 'write an owner file into the storage folders of',
+  close: 'close the data folders on',
   readmit: 'end the blacklisting of',
   undrain: 'cancel the drain of',
   convert: 'take out, to change the role,',

@@ -5,9 +5,10 @@ import type { CompiledHost, MountedFolder } from '#compiler/contract/cluster-jso
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { probesForMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import { evaluateCondition } from '#deploy/planner/conditions/condition.ts';
-import { OPEN_FOLDER_CONDITIONS } from '#deploy/planner/conditions/open-folders.ts';
+import { foldersToClose, OPEN_FOLDER_CONDITIONS } from '#deploy/planner/conditions/open-folders.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { machineFixCommand } from '#deploy/remote/machine/machines/make-change.ts';
+import { parseObservedMachine, readMachineStateCommand } from '#deploy/remote/machine/observation/observation.ts';
 import { parseProbeAnswer, probeCommand } from '#deploy/remote/machine/observation/probe.ts';
 import type { SessionOperation } from '#deploy/remote/machine/session/requests.ts';
 import { openMachineSession } from '#deploy/remote/machine/session/session.ts';
@@ -131,7 +132,7 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       expect(openOnes(...NODE_FOLDERS)).toEqual(['spill']);
     });
 
-    it('closes no folder of an existing cluster, even if its containers are gone', async () => {
+    it('does not take the folders of an existing cluster for new ones, even if its containers are gone', async () => {
       createOlderCluster();
       await deploy();
       const all = ['deploy', ...NODE_FOLDERS, ...STATE_FOLDERS];
@@ -143,6 +144,55 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       rmSync(join(machine.fake, 'box/starrocks-fe'), { recursive: true, force: true });
       await run({ kind: 'asideMetadata', host: host.address, reason: 'rejoin' });
       expect(openOnes('disk/meta')).toEqual([]);
+    });
+  });
+
+  describe('a deploy to an older cluster', () => {
+    beforeEach(() => {
+      createOlderCluster();
+      create('deploy/starrocks-fe.env', 'deploy/starrocks-be.env');
+      writeFileSync(at('deploy/state/deployed.json'), '{}');
+    });
+
+    const observe = async (): Promise<ObservedMachine> =>
+      parseObservedMachine(host, cluster, await machine.exec(readMachineStateCommand(host)), Date.now());
+
+    /** Closes what a plan would, and returns what the next plan would close. */
+    async function closeData(): Promise<string[]> {
+      await run({ kind: 'closeFolders', host: host.address, folders: foldersToClose(host, await observe()) });
+      return foldersToClose(host, await observe());
+    }
+
+    it('closes data, state and copies of the metadata, but neither the logs nor the way to them', async () => {
+      const copy = 'disk/meta.copy-20270101T000000Z-4.1.8';
+      create(`${copy}/image/VERSION`, 'earlier-logs/fe.log');
+      writeFileSync(at('deploy/state/own-paths'), `${at('logs')}/\n${at('earlier-logs')}/\n`);
+
+      expect(await closeData()).toEqual([]);
+      const others = ['deploy', 'deploy/state', 'disk', 'earlier-logs'];
+      expect(openOnes(...others, ...NODE_FOLDERS, ...STATE_FOLDERS, copy)).toEqual([...others, 'logs']);
+    });
+
+    it.each([
+      ["somebody else's files", 'disk/be/theirs/', ''],
+      ['logs, although we have made it', 'disk/be/log/', 'disk/be/'],
+    ])('leaves a folder with %s', async (_, content, recorded) => {
+      create(content);
+      writeFileSync(at('deploy/state/own-paths'), `${at(recorded)}\n`);
+      expect(await closeData()).toEqual([]);
+      expect(openOnes('disk/be', 'disk/meta')).toEqual(['disk/be']);
+    });
+
+    it.each(['isLent', 'hasOtherUser'])('leaves a folder whose user it would lock out: %s', async reason => {
+      const { open_folders = [], ...observed } = await observe();
+      const inUse = open_folders.map(one => ({ ...one, [reason]: one.path !== at('spill') }));
+      expect(foldersToClose(host, { ...observed, open_folders: inUse })).toEqual([at('spill')]);
+    });
+
+    it('ends although a file system has no modes', async () => {
+      machine.fakeCommand('chmod', 'exit 0');
+      expect(await closeData()).toEqual([]);
+      expect(openOnes('disk/meta')).toEqual(['disk/meta']);
     });
   });
 

@@ -876,7 +876,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     await look(m);
     const limited = readFileSync(join(m.fake, 'limits'), 'utf8').split('\n').slice(0, -1);
     expect(new Set(limited.map(line => line.split(' ').slice(0, 2).join(' ')))).toEqual(
-      new Set(['8 docker', '3 dmesg']),
+      new Set(['8 docker', '3 dmesg', '3 find']),
     );
     expect(limited.length).toBe(m.calls.length + 1);
   });

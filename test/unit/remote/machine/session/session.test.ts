@@ -9,6 +9,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
@@ -244,6 +245,52 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const s = await locked(m);
       await s.run(activate('starrocks-fe', sha256('old')));
       expect(m.changes).toEqual([]);
+    });
+
+    it('replaces a container that mounts all of state/, and leaves the deploy marker as it is', async () => {
+      const m = machine(shell);
+      m.container('starrocks-be', BE_DIGEST, { mounts: `/opt/starrocks/run/state ${m.deploy}/state\n` });
+      m.set('next', BE_DIGEST);
+      const s = await locked(m);
+      await s.run(stage);
+      await s.run(activate('starrocks-be', BE_DIGEST));
+      expect(m.changes).toEqual([expect.stringMatching(/^compose.*\|up\|-d\|.*starrocks-be\|$/)]);
+      expect(m.read('state/deployed.json')).toBeNull();
+    });
+
+    it('tells each BE the FEs of its machine and the ids of the other members, but follows no link', async () => {
+      const m = machine(shell);
+      const records = { 'fe/peers': '10.0.0.3', 'fe/secrets': 'A=b', 'be-3/starrocks-ha.owner': 'retired' };
+      const members = ['be', 'be-1', 'be-2'].map(name => [`${name}/member`, '7']);
+      const owners = ['be', 'be-1'].map(name => [`${name}/starrocks-ha.owner`, `id-of-${name}\n`]);
+      for (const [path, text = ''] of [...Object.entries(records), ...members, ...owners])
+        m.set(`../deploy/state/${path}`, text);
+      symlinkSync('../fe/secrets', join(m.deploy, 'state/be-2/starrocks-ha.owner'));
+      m.set('next', BE_DIGEST);
+
+      const s = await locked(m);
+      await s.run(stage);
+      await s.run(activate('starrocks-be'));
+      expect(m.read('state/be/neighbours')).toBe('peer 10.0.0.3\nowner id-of-be-1\n');
+
+      await s.run({ kind: 'writeState', host: at, peers: ['10.0.0.4'] });
+      expect(m.read('state/be-1/neighbours')).toBe('peer 10.0.0.4\nowner id-of-be\n');
+
+      rmSync(join(m.deploy, 'state/be-1/member'));
+      await s.run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
+      expect(m.read('state/be/neighbours')).toBe('peer 10.0.0.4\n');
+    });
+
+    it('writes no file to which a container has put a link into its state', async () => {
+      const m = machine(shell);
+      m.set('../deploy/state/be/member', '7');
+      m.set('../deploy/state/fe/member', '7');
+      m.set('program', 'ours');
+      for (const path of ['fe/peers', 'be/neighbours'])
+        symlinkSync(join(m.fake, 'program'), join(m.deploy, `state/${path}.starrocks-ha-new`));
+
+      await (await locked(m)).run({ kind: 'writeState', host: at, peers: ['10.0.0.4'] });
+      expect([m.said('program'), m.read('state/be/neighbours')]).toEqual(['ours', 'peer 10.0.0.4\n']);
     });
 
     it('unpauses a paused container, which Docker shows as running', async () => {

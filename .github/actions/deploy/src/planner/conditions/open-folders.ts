@@ -1,12 +1,14 @@
 /**
- * Other accounts of a machine must not read the folders of nodes. A deploy closes only new folders (own-paths.sh), and
- * these conditions find the others.
+ * Other accounts of a machine must not read the folders of nodes. New folders are closed before their first use
+ * (own-paths.sh), and a deploy closes the data of older clusters. Logs and `deploy_dir` may have readers, such as a log
+ * shipper, so they wait for `doctor --fix`.
  */
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../world/disks/filled-folders.ts';
 import { newFoldersOf } from '../world/disks/written-folders.ts';
+import type { ObservedMachine, OpenFolder } from '../world/machines/observed-machine.ts';
 import { nodeServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,
@@ -29,23 +31,17 @@ export function privateFoldersOf(host: CompiledHost): PrivateFolder[] {
   ];
 }
 
-/** A record of `open_folders` in probe-facts.sh. */
-interface OpenFolder {
-  readonly path: string;
-  readonly isRecorded: boolean;
-  /** Whether the SSH user would be locked out too. */
-  readonly isLent: boolean;
-  readonly names: readonly string[];
-}
+/** Parses the output of open-folders.sh; null if the machine cannot tell. */
+export function parseOpenFolders(printed: string): OpenFolder[] | null {
+  const records = printed.split(';').filter(Boolean);
+  if (records.includes('?')) return null;
 
-const parseOpenFolders = (printed: string): OpenFolder[] =>
-  printed
-    .split(';')
-    .filter(Boolean)
-    .map(record => {
-      const [path = '', recorded, right, ...names] = record.trim().split(' ');
-      return { path, isRecorded: recorded === 'recorded', isLent: right !== 'own', names };
-    });
+  return records.map(record => {
+    const [path = '', recorded, right = '', ...names] = record.trim().split(' ');
+    const isLent = !['own', 'used'].includes(right);
+    return { path, isRecorded: recorded === 'recorded', isLent, hasOtherUser: right === 'used', names };
+  });
+}
 
 const SERVICE_FOLDERS = 'fe be be-0 cn prometheus alertmanager grafana haproxy keepalived'.split(' ');
 
@@ -55,13 +51,14 @@ const DEPLOY_DIR_NAMES = [
   ...SERVICE_FOLDERS.map(name => `data/${name} log/${name}`),
 ].join(' ');
 
-function holdsOnly({ names }: OpenFolder, patterns: string): boolean {
-  const alternatives = `${patterns} starrocks-ha*`
-    .split(/\s+/)
-    .map(pattern => pattern.replaceAll('.', '\\.').replaceAll('*', '.*'));
-  const usualName = new RegExp(`^(${alternatives.join('|')})$`);
-  return names.every(name => usualName.test(name));
+/** @param patterns of a shell, separated by spaces */
+function matchesAny(name: string, patterns: string): boolean {
+  const alternatives = patterns.split(/\s+/).map(pattern => pattern.replaceAll('.', '\\.').replaceAll('*', '.*'));
+  return new RegExp(`^(${alternatives.join('|')})$`).test(name);
 }
+
+const holdsOnly = ({ names }: OpenFolder, patterns: string): boolean =>
+  names.every(name => matchesAny(name, `${patterns} starrocks-ha*`));
 
 type FolderOwner = 'ours' | 'shared';
 
@@ -70,7 +67,10 @@ type FolderOwner = 'ours' | 'shared';
  * no record of folders from 0.8.0 and earlier. `shared`: the cluster uses it among other files. null: the cluster
  * does not use it.
  */
-function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): FolderOwner | null {
+function ownerOf(
+  folder: OpenFolder,
+  { host, machine }: Pick<MachineCheckInput, 'host' | 'machine'>,
+): FolderOwner | null {
   const { path, isRecorded, names } = folder;
   if (path === host.deploy_dir) {
     if (machine.last_deploy === null) return null;
@@ -97,10 +97,25 @@ function ownerOf(folder: OpenFolder, { host, machine }: MachineCheckInput): Fold
   return !isInState && names.length > 0 && isLeftByNode ? 'ours' : null;
 }
 
+/** Returns the open folders that a deploy closes: those of ours, unless that may lock somebody out. */
+export function foldersToClose(host: CompiledHost, machine: ObservedMachine): string[] {
+  if (machine.last_deploy === null || machine.open_folders === undefined) return [];
+
+  const declared = privateFoldersOf(host);
+  const mayHoldLogs = (folder: OpenFolder): boolean =>
+    declared.some(({ use, path }) => use === 'log' && `${path}/`.startsWith(`${folder.path}/`)) ||
+    folder.names.some(name => matchesAny(name, `log ${USUAL_NAMES.log}`));
+
+  return machine.open_folders
+    .filter(folder => !folder.isLent && !folder.hasOtherUser && !mayHoldLogs(folder))
+    .filter(folder => ownerOf(folder, { host, machine }) === 'ours')
+    .map(({ path }) => path);
+}
+
 /** Returns the open folders of one kind; null if the machine cannot tell, or the SSH user depends on an open one. */
 function openFoldersOf(examined: MachineCheckInput, owner: FolderOwner): string[] | null {
   const openFolders = parseOpenFolders(examined.probeAnswer?.machineFacts['open_folders'] ?? '?');
-  if (openFolders.some(({ path }) => path === '?')) return null;
+  if (openFolders === null) return null;
 
   const folders = openFolders.filter(folder => ownerOf(folder, examined) === owner);
   const paths = folders.flatMap(({ path, isLent }) => (isLent ? [] : path));
@@ -125,7 +140,7 @@ const closedFoldersCondition = ({ name, whyItMatters, owner, describe, fix }: Cl
     appliesTo: 'all',
     checkedBefore: null,
     refusalCode: null,
-    factCommands: { open_folders: 'open_folders "$deploy_dir" $filled_folders' },
+    factCommands: { open_folders: 'open_folders "$deploy_dir" "$(id -u)" "" $filled_folders' },
     findFault: (_, examined) => {
       const paths = openFoldersOf(examined, owner);
       if (paths === null) return null;

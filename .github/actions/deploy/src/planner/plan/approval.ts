@@ -110,6 +110,7 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
     'prepare',
     'remember',
     'claim',
+    'close',
     'track',
     'note',
     'hold',

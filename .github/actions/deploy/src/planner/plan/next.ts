@@ -1,5 +1,6 @@
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
+import { closeFoldersRule } from '../rules/disks/close-folders.ts';
 import {
   acceptLossOfBackendDisksRule,
   awaitReportsOfEmptiedBackendsRule,
@@ -303,6 +304,7 @@ const ROLL_OUT: readonly Rule[] = [
   replaceFilesWithoutRestartRule,
   saveFrontendPeerListsRule,
   claimFoldersRule,
+  closeFoldersRule,
   updateRecordOfUncomparedBackendsRule,
   postponeUnfixableSettingDriftRule,
   postponeVolumeWithOutdatedKeysRule,

@@ -76,6 +76,7 @@ const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   refresh: 1,
   remember: 0,
   claim: 0,
+  close: 0,
   track: 0,
   watch: 0,
   pause: 1,

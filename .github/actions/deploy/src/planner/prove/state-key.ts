@@ -1,4 +1,5 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import type { RunProgress } from '../world/cluster-view.ts';
 import type { BeData, FeData } from '../world/disks/node-data.ts';
@@ -144,6 +145,7 @@ const containerText = (container: Container): string =>
     container.digest_needing_restart ?? '',
     container.settings_being_changed ?? '',
     container.is_adopted ?? '',
+    Number(STATE_MOUNT in container.mount_sources_by_target),
     container.overwritten_files?.length ?? '',
   ]
     .map(String)
@@ -193,6 +195,7 @@ const machineText = ({
   versions_by_image_id = {},
   disks,
   reboot_phase,
+  open_folders = [],
 }: ObservedMachine): string =>
   [
     containers.map(containerText).join(','),
@@ -205,4 +208,5 @@ const machineText = ({
     Object.values(file_hashes).join(''),
     disks.filter(disk => disk.free_bytes === 0).length,
     reboot_phase,
+    open_folders.length,
   ].join(' ');

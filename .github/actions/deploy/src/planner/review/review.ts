@@ -314,7 +314,10 @@ function describeChangesAtNextRestart({ base, head, baseTextsByPath, headTextsBy
   const waiting = [...frontends, ...backends].filter(
     ({ key, host, service }) =>
       digestsBefore.get(key) === service.digest &&
-      host.files.some(file => file.service === service.name && hasChanged(host.address, file.path)),
+      host.files.some(
+        ({ service: reader, path }) =>
+          (reader === service.name || path === 'docker-compose.yml') && hasChanged(host.address, path),
+      ),
   );
 
   const parts = (['fe', 'be'] as const).flatMap(kind => {

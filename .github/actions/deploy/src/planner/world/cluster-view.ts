@@ -1,5 +1,6 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, mapKnown } from '#compiler/contract/known-or-unknown.ts';
+import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import type { FeData } from './disks/node-data.ts';
@@ -413,6 +414,16 @@ export function whyAdoptedContainerMustGo(node: ClusterNode): string | null {
 export const isReplacedAtStart = (view: ClusterView, node: ClusterNode): boolean =>
   node.container?.is_adopted === true &&
   node.container.digest === node.service.digest &&
+  view.leavingBackends.every(leaving => leaving !== node);
+
+/**
+ * Whether a restart gives the node a new container, because its own is from 0.11.0 or earlier and mounts all of state/.
+ * As with an adopted one, it does not if that would apply a change of cluster.yaml.
+ */
+export const isConfinedAtRestart = (view: ClusterView, node: ClusterNode): boolean =>
+  node.container?.mount_sources_by_target[STATE_MOUNT] !== undefined &&
+  node.container.digest === node.service.digest &&
+  node.service.folders.every(({ container }) => container !== STATE_MOUNT) &&
   view.leavingBackends.every(leaving => leaving !== node);
 
 /** Whether the node is down, and its adopted container goes at once. One that keeps exiting runs for moments. */

@@ -269,6 +269,14 @@ export const machineOperations = {
       return withBe(machine, service, data);
     },
   }),
+  /** Take all rights on these folders from other accounts. The owner, the group and an ACL keep theirs. */
+  closeFolders: kind<OnFolders>({
+    nameInErrors: 'closing the data folders',
+    machineAfter: ({ open_folders = [], ...machine }, { folders }) => {
+      const stillOpen = open_folders.filter(({ path }) => !folders.includes(path));
+      return stillOpen.length === 0 ? machine : { ...machine, open_folders: stillOpen };
+    },
+  }),
   /** Move unusable metadata to a dated folder beside it. The container must be stopped. */
   asideMetadata: kind<{ readonly reason: string }>({
     nameInErrors: 'moving the metadata aside',

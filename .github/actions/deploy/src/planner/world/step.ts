@@ -55,6 +55,7 @@ const TITLES = {
   refresh: 'refresh files on HOST',
   remember: 'save the list of FEs on HOST',
   claim: 'write an owner file into the storage folders of SERVICE on HOST',
+  close: 'close the data folders on HOST to other accounts',
   track: 'save the progress of the reboot on HOST',
   command: 'run your command on HOST',
   reboot: 'reboot HOST',

@@ -1,5 +1,6 @@
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
 import { type Advice, anyOf, DEPLOY, revertKey, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import { backendDataBytes } from '../../world/byte-sizes.ts';
 import {
@@ -282,5 +283,10 @@ function whyDataCannotMove(
 /** Whether the node's `state/` would move with deploy_dir, so that the machine loses its records of the node. */
 function wouldLoseStateFolder({ folders, name }: FeService | BeService, { containers }: ObservedMachine): boolean {
   const mounts = containers.find(({ service }) => service === name)?.mount_sources_by_target ?? {};
-  return folders.some(({ use, container, host }) => use === 'state' && (mounts[container] ?? host) !== host);
+  const wholeState = mounts[STATE_MOUNT];
+
+  return folders.some(({ use, container, host }) => {
+    const mounted = wholeState === undefined ? mounts[container] : container.replace(STATE_MOUNT, () => wholeState);
+    return use === 'state' && (mounted ?? host) !== host;
+  });
 }

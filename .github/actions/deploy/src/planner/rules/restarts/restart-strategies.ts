@@ -3,6 +3,7 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
+  isConfinedAtRestart,
   isContainerUpToDate,
   isReplacedAtStart,
 } from '../../world/cluster-view.ts';
@@ -38,18 +39,24 @@ export const restartWithNewContainerDefinition =
 
 /** Starts the node anew with the definition that it has. That ends the life of an adopted container. */
 export const startAgainOperations = (view: ClusterView, node: ClusterNode): Operation[] =>
-  isReplacedAtStart(view, node)
-    ? [uploadFilesOperation(node.host), pullImageOperation(node.host, node.service.image), composeUpOperation(node)]
-    : [restartOperation(node)];
+  isReplacedAtStart(view, node) ? newContainerOperations(node) : [restartOperation(node)];
+
+const newContainerOperations = (node: ClusterNode): Operation[] => [
+  uploadFilesOperation(node.host),
+  pullImageOperation(node.host, node.service.image),
+  composeUpOperation(node),
+];
 
 export const restartWithSameDefinition =
   (view: ClusterView): RestartStrategy =>
-  node =>
-    restartWithoutHandEdits(view, node) ?? {
+  node => {
+    const restart = restartWithoutHandEdits(view, node) ?? {
       action: 'restart',
       reason: isReplacedAtStart(view, node) ? 'to replace its adopted container' : REQUESTED_REASON,
       operations: startAgainOperations(view, node),
     };
+    return isConfinedAtRestart(view, node) ? { ...restart, operations: newContainerOperations(node) } : restart;
+  };
 
 /** Returns null if the node runs with no hand edit, or if the declared files are not those of its container. */
 function restartWithoutHandEdits(view: ClusterView, node: ClusterNode): ReturnType<RestartStrategy> | null {

@@ -93,6 +93,7 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'writeLoads':
     case 'writeDrain':
     case 'writeBlacklisted':
+    case 'closeFolders':
     case 'retire':
     case 'copyData':
     case 'tryVolume':

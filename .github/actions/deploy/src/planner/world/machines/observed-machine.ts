@@ -68,6 +68,11 @@ export interface ObservedMachine {
   readonly missing_files?: readonly string[];
   /** The paths of `fe_files` and `be_files` whose mount did not answer in time; absent if all did. */
   readonly unanswered_files?: readonly string[];
+  /**
+   * Folders that other accounts may use, among those of nodes, their copies and those that we have recorded as ours. It
+   * lacks logs, and folders that a deploy has failed to close. Absent if there are none, or if a disk did not answer.
+   */
+  readonly open_folders?: readonly OpenFolder[];
   /** Absent if there are none. */
   readonly misplaced_folders?: readonly MisplacedFolder[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */
@@ -103,6 +108,18 @@ export interface ObservedMachine {
   readonly is_runner_machine?: true;
   /** This run's commands do not run as root on that machine. */
   readonly is_without_root?: true;
+}
+
+/** A folder that every account of its machine may use. */
+export interface OpenFolder {
+  readonly path: string;
+  /** Whether state/own-paths lists it. */
+  readonly isRecorded: boolean;
+  /** Whether the SSH user would be locked out too. */
+  readonly isLent: boolean;
+  /** Whether it holds files of an account other than root and its owner, such as the user of an adopted container. */
+  readonly hasOtherUser: boolean;
+  readonly names: readonly string[];
 }
 
 /** The state of the clients' virtual IP on one machine. */

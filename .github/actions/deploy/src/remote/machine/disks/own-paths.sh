@@ -60,8 +60,8 @@ record_first_names() {
   done
 }
 
-# --- Nodes write passwords and rows into files that everybody may read. A folder that is in use may have readers, such as a
-# log shipper, so only `doctor --fix` closes it.
+# --- Nodes write passwords and rows into files that everybody may read. open-folders.ts decides which folders in use are
+# closed, and by whom.
 
 # close_folder FOLDER: creates it if it is missing. Its group and its ACL keep their rights. If this fails, Docker creates the
 # folder, and `doctor` warns of it. A folder with the sticky bit is shared with other accounts.
@@ -78,7 +78,7 @@ is_new_node_folder() {
 }
 
 # Call it before anything but the lock, uploads and notes is in deploy_dir: other names there count as somebody else's.
-# state/ itself stays open: containers mount it, and with `run_as` they pass through it as another user.
+# state/ itself stays open: containers from 0.11.0 and earlier mount it, and with `run_as` they pass through it as another user.
 close_new_deploy_dir() {
   [ ! -e "$dir/docker-compose.yml" ] || return 0
   close_folder "$dir/state/history"

@@ -13,9 +13,11 @@ do_activate() {
 
   record_new_folders "$service" "$state" "$folders" || exit 1
   keep_secrets "$service"
+  note_neighbours
   keep_java_functions "$service" "$state"
   retire_storage_and_install "$service" "$state" "$dropped_storage" "$marker" "$upload" "$@" || exit 1
-  mark_deploy "$marker"
+  # `restart` confines a container, and is no deploy of the commit that it runs with.
+  { [ "$old_digest" = "$new_digest" ] && is_unconfined "$service"; } || mark_deploy "$marker"
 
   stop_old_container "$service" "$state" "$exit_seconds"
   release_held_files "$@" || exit 1
@@ -41,6 +43,7 @@ do_restart() {
   [ "$state" != none ] || die "E_SWAP the container $service is gone"
   check_seen "$service" "$seen_digest"
   keep_secrets "$service"
+  note_neighbours
   if exits_by_itself "$state" "$exit_seconds"; then
     stop_container "$service" "$exit_seconds" && docker start "$service"
   else
@@ -120,9 +123,9 @@ check_no_tablets() {
     die "E_DATA_MOVED tablets lie in $1, or nobody can tell, and it would not be mounted any more"
 }
 
-# exit_if_active SERVICE STATE: for a container with the new digest. An adopted one is replaced all the same.
+# exit_if_active SERVICE STATE: for a container with the new digest. An adopted or unconfined one is replaced all the same.
 exit_if_active() {
-  [ "$2" = running ] && ! is_adopted "$1" || return 0
+  [ "$2" = running ] && ! is_adopted "$1" && ! is_unconfined "$1" || return 0
   # Docker says that a paused container runs.
   docker unpause "$1" >/dev/null 2>&1
   exit 0
@@ -162,6 +165,28 @@ keep_secrets() {
   [ -s "$payload" ] || return 0
   secrets_file=$dir/state/${1#starrocks-}/secrets
   { make_parent "$secrets_file" && (umask 077 && put "$secrets_file" <"$payload"); } || die "$secrets_file cannot be written"
+}
+
+# Tells each BE what its start script needs from the records of other nodes, which its container does not mount: the FEs that
+# the machine knows, and the ids of the other BEs. Only a BE with a new folder depends on it, so a full disk stops nothing.
+note_neighbours() (
+  for own in "$dir"/state/be "$dir"/state/be-[0-9]*; do
+    [ -d "$own" ] || continue
+    note=$(
+      print_words peer "$dir/state/fe/peers"
+      for other in "$dir"/state/be*/member; do
+        [ "$other" = "$own/member" ] || print_words owner "${other%/*}/starrocks-ha.owner"
+      done
+    )
+    if [ -n "$note" ] || [ -e "$own/neighbours" ]; then write "$own/neighbours" "$note"; fi
+  done
+  exit 0
+) 2>/dev/null
+
+# print_words NAME FILE: prints each of its lines after the name. A container may have put a link to any file there.
+print_words() {
+  [ -f "$2" ] && [ ! -L "$2" ] || return 0
+  while read -r line || [ -n "$line" ]; do printf '%s %s\n' "$1" "$line"; done <"$2"
 }
 
 # Deletes the secrets that no container reads at its start, neither an existing one nor one that Compose would make. They
@@ -251,6 +276,14 @@ go_on_with_old_container() {
 # compose ARGUMENT...: reads our files, also while they wait for an adopted container
 compose() {
   [ ! -e "$dir/.held/.env" ] || set -- --env-file "$dir/.held/.env" "$@"
+  case $(command -v docker) in
+    /snap/*)
+      # AppArmor lets Docker from a snap start no program in a container with this option.
+      sed 's/no-new-privileges:true/no-new-privileges:false/' "$(our_file docker-compose.yml)" |
+        docker compose --project-directory "$dir" -f - "$@"
+      return
+      ;;
+  esac
   [ ! -e "$dir/.held/docker-compose.yml" ] || set -- -f "$dir/.held/docker-compose.yml" "$@"
   docker compose --project-directory "$dir" "$@"
 }
@@ -345,6 +378,9 @@ is_adopted() {
   candidate=$(identity_of "$1") || die "$1 cannot be read: $candidate"
   grep -q "^$1 ${candidate%% *} " "$dir/state/adopted"
 }
+
+# is_unconfined SERVICE: succeeds for a container from 0.11.0 or earlier, which mounts all of state/
+is_unconfined() { mounts_of "$1" | grep -q '^/opt/starrocks/run/state '; }
 
 # mounts_of SERVICE
 mounts_of() (

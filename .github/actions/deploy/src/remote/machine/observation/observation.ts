@@ -6,6 +6,7 @@ import { DeployError } from '../../../base/error.ts';
 import { minifyScript } from '../../../base/shell-text.ts';
 import { sudoersLine } from '../../../base/user-name-text.ts';
 import { becomeRootHint } from '../../../planner/conditions/access.ts';
+import { parseOpenFolders, privateFoldersOf } from '../../../planner/conditions/open-folders.ts';
 import { examinedFoldersOf, writtenFoldersOf } from '../../../planner/world/disks/written-folders.ts';
 import type {
   Container,
@@ -24,6 +25,7 @@ import {
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../../planner/world/settings/describe-changes.ts';
 import { lastWordsOf } from '../../ssh/last-words.ts';
 import { parseMisplacedFolders } from '../disks/folder-owners.ts';
+import openFoldersScript from '../disks/open-folders.sh';
 import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData, parseFormerDisks } from '../disks/stored-data.ts';
 import { whyDockerIsUnfit } from '../machines/unfit-docker.ts';
 import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from '../nodes/adopted-files.ts';
@@ -43,6 +45,9 @@ import { parseOpenRuns } from '../records/open-runs.ts';
 import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from '../session/command-output.ts';
 import { parseEditedFiles } from '../settings/edited-files.ts';
 import observeScript from './observe.sh';
+
+/** The whole script that observes a machine. */
+export const OBSERVE_SCRIPT = openFoldersScript + observeScript;
 
 const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
   folders.filter(folder => folder.use === use).map(folder => folder.host);
@@ -86,9 +91,18 @@ export function observeScriptArguments(host: CompiledHost, before: CachedMachine
     ),
     ...ports.flatMap(port => ['port', String(port)]),
     ...unknownImages.flatMap(image => ['image', image]),
+    ...privateFolderArguments(host),
     'disk',
     ...new Set(examinedFoldersOf(host)),
   ];
+}
+
+function privateFolderArguments(host: CompiledHost): string[] {
+  const folders = privateFoldersOf(host);
+  const logs = folders.flatMap(({ use, path }) => (use === 'log' ? path : []));
+  const others = folders.flatMap(({ use, path }) => (use === 'log' ? [] : path));
+
+  return ['private', logs.join(' '), others.join(' ')];
 }
 
 function backendArguments(host: CompiledHost, { name, folders }: BeService): string[] {
@@ -104,7 +118,7 @@ export const readMachineStateCommand = (host: CompiledHost, timeouts?: Timeouts)
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
     'sh',
     '-c',
-    shellQuote(minifyScript(observeScript)),
+    shellQuote(minifyScript(OBSERVE_SCRIPT)),
     'sh',
     ...observeScriptArguments(host, NO_CACHED_FACTS, timeouts).map(shellQuote),
   ].join(' ');
@@ -332,8 +346,10 @@ function folderFields(facts: Facts, { host, ownInspected, containers, nowMs }: O
 
   const unmounted = facts.lines('unmounted').filter(path => !isScratchInUse(path));
   const unmountedScratch = facts.lines('unmounted').filter(isScratchInUse);
+  const openFolders = parseOpenFolders(facts.text('open')) ?? [];
 
   return {
+    ...(openFolders.length > 0 && { open_folders: openFolders }),
     undeclared_empty_folders: facts.lines('vacant'),
     ...parseDataMoveProgress(facts.text('copies'), nowMs / 1000),
     ...(facts.has('taken') && { occupied_new_folders: facts.lines('taken') }),

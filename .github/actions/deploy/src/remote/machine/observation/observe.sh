@@ -2,7 +2,7 @@
 # if it is there. No here-document: bash before 5.1 writes each to a file, which fails on a full disk.
 #
 #   observe.sh [inside MEMORY] DEPLOY_DIR [docker SECONDS] [again] [fe META STATE COPY] [be NAME STATE COPY COUNT FOLDER...]...
-#              [conf PATH SHA256]... [mounted SERVICE PATH]... [port N]... [image REF]... [disk PATH...]
+#              [conf PATH SHA256]... [mounted SERVICE PATH]... [port N]... [image REF]... [private LOGS FOLDERS] [disk PATH...]
 #
 # Prints one line `seen base64`: facts, each `name bytes`, a newline, so many bytes, a newline; the last one is `end`.
 # Starting programs is slow, so the shell does what it can itself, and `again` skips what does not change within a run
@@ -340,8 +340,12 @@ describe_fe() {
   add_lines "$3/peers" peer
 }
 
-# lacks_state FOLDER: without the disk, Docker makes an empty state/ at boot, and `doctor --fix` may have left its record
-lacks_state() { case $(echo "$1"/state/*) in "$1/state/*" | "$1/state/history") ;; *) return 1 ;; esac; }
+# lacks_state FOLDER: without the disk, Docker makes empty folders in state/ at boot, and `doctor --fix` may have left its record
+lacks_state() {
+  for entry in "$1"/state/* "$1"/state/*/*; do
+    case $entry in "$1"/state/history/*) ;; *) [ ! -f "$entry" ] || return 1 ;; esac
+  done
+}
 
 # is_unmounted FOLDER: succeeds if fstab names a disk for it, and nothing is mounted there
 is_unmounted() {
@@ -557,6 +561,13 @@ report_data_moves() {
   [ -z "$copy_notes" ] || fact copies "$copy_notes"
   [ -z "$occupied_folders" ] || fact taken "$occupied_folders"
   [ -z "$moved_by_hand" ] || fact brought "$moved_by_hand"
+}
+
+# report_open_folders LOGS FOLDERS: both are words. A deploy closes neither logs nor deploy_dir, and tries no folder twice.
+report_open_folders() {
+  read_first_line "$dir/state/unclosable"
+  # shellcheck disable=SC2086 # folders are words
+  fact open "$(open_folders "$dir" "$uid" "$dir $1 $line" $2)"
 }
 
 # report_images REFERENCES: docker prints them in the order of the question and skips missing ones
@@ -779,6 +790,7 @@ while [ $# -gt 0 ]; do
     mounted) mounted_files="$mounted_files$2 $3$line_end"; shift 3 ;;
     port) ports="$ports$2 "; shift 2 ;;
     image) images="$images $2"; shift 2 ;;
+    private) report_open_folders "$2" "$3"; shift 3 ;;
     disk) shift; break ;;
     *) exit 64 ;;
   esac

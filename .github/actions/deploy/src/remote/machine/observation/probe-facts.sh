@@ -142,36 +142,6 @@ entries_of() {
   done | tr '\n' /
 }
 
-# open_folders DEPLOY_DIR FOLDER...: prints a record for each folder that other accounts may use: DEPLOY_DIR, these, their copies,
-# and all in state/own-paths. A record is `PATH recorded|unrecorded own|lent NAME...;`. A folder is `lent` if this user is
-# neither root nor its owner. Each number in a name is one 0, so that years of logs have a few names.
-open_folders() {
-  own_paths=$1/state/own-paths user=$(id -u)
-  {
-    printf '%s\n' "$1"
-    shift
-    for folder; do printf '%s\n' "$folder" "$folder".copy* "$folder".aside-* "$folder".moved*; done
-    sed 's|/$||' "$own_paths" 2>/dev/null
-  } | grep -x '/[^ ;]*' | sort -u | while read -r folder; do
-    [ -d "$folder" ] || continue
-    owner=$(timeout 3 find "$folder/" -maxdepth 0 -perm /o=rwx -printf %U) || { printf '?;' && break; }
-    [ -n "$owner" ] || continue
-    if grep -qsxF -e "$folder" -e "$folder/" "$own_paths"; then record=recorded; else record=unrecorded; fi
-    if [ "$user" = 0 ] || [ "$user" = "$owner" ]; then right=own; else right=lent; fi
-    printf '%s %s %s %s;' "$folder" "$record" "$right" "$(names_in "$folder")"
-  done 2>/dev/null
-}
-
-# names_in FOLDER: prints some names there, and those in data/ and log/ of a deploy_dir; `?` stands for all the rest
-names_in() {
-  { timeout 3 find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found -printf '%f\n' || echo '?'; } | {
-    while read -r name; do
-      printf '%s\n' "$name"
-      case $name in data | log) [ ! -d "$1/.staged" ] || find "$1/$name/" -mindepth 1 -maxdepth 1 -printf "$name/%f\n" ;; esac
-    done
-  } | sed 's/[0-9][0-9]*/0/g; s/[^[:graph:]]/?/g; s/;/?/g' | sort -u | sed '100 { s/.*/?/; q; }' | tr '\n' ' '
-}
-
 # selinux_of FOLDER...: prints the mode of SELinux, and if it confines containers, the label of each folder
 selinux_of() {
   mode=$(timeout 3 getenforce 2>/dev/null) || mode=absent

@@ -11,6 +11,7 @@ import {
   type DeployTaskOnMachine,
   taskNeedsCondition,
 } from '../../../planner/conditions/condition.ts';
+import openFoldersScript from '../disks/open-folders.sh';
 import probeScript from './probe.sh';
 import factsScript from './probe-facts.sh';
 import networkScript from './probe-network.sh';
@@ -117,7 +118,7 @@ ${[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `    ${name}) ${c
 `;
 
 /** The whole script that probes a machine. */
-export const PROBE_SCRIPT = [networkScript, factsScript, FACT_OF, probeScript].join('');
+export const PROBE_SCRIPT = [networkScript, openFoldersScript, factsScript, FACT_OF, probeScript].join('');
 
 const QUOTED_SCRIPT = shellQuote(minifyScript(PROBE_SCRIPT));
 

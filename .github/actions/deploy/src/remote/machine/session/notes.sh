@@ -10,6 +10,7 @@ do_writeState() {
     ! is_empty "$folder" || record_own "$folder/"
     put "$folder/peers" <"$tmp/peers" || die "$folder/peers cannot be written"
   done || exit 1
+  note_neighbours
 }
 
 # writeSwitches [LINE...]: without a line, removes the file
@@ -100,5 +101,18 @@ do_claimFolders() {
   for folder; do [ -s "$folder/cluster_id" ] || die "$folder holds no data"; done
   for folder in "$@" "$state_folder"; do
     { write "$folder/starrocks-ha.owner" "$id" && sync -f "$folder"; } || die "$folder/starrocks-ha.owner cannot be written"
+  done
+}
+
+# closeFolders FOLDER...: some file systems have no modes, and no deploy may fail for that. The one line of state/unclosable
+# names such folders: no later deploy tries them, and `doctor` goes on warning.
+do_closeFolders() {
+  unclosable=$(cat "$dir/state/unclosable" 2>/dev/null)
+  for folder; do
+    [ -d "$folder" ] || continue
+    close_folder "$folder"
+    [ -n "$(find -H "$folder" -maxdepth 0 -perm /007)" ] || continue
+    unclosable="$unclosable $folder"
+    write "$dir/state/unclosable" "$unclosable" || die "$dir/state/unclosable cannot be written"
   done
 }

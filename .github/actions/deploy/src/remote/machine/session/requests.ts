@@ -141,6 +141,7 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     phase: phase ?? '',
   }),
   claimFolders: ({ service, folders }, host) => ({ service, state_folder: serviceStateFolder(host, service), folders }),
+  closeFolders: ({ folders }) => ({ folders }),
   writeLoads: () => ({}),
   writeUncompared: ({ endpoints }) => ({ endpoints }),
   asideMetadata: ({ reason }, host) => ({
@@ -268,6 +269,7 @@ const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind']
   leaveData: moveDataScript,
   moveData: moveDataScript,
   claimFolders: notesScript,
+  closeFolders: notesScript,
   writeBlacklisted: notesScript,
   writeDrain: notesScript,
   writeImageGuard: notesScript,

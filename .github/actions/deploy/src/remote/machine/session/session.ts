@@ -10,8 +10,12 @@ import type { SshCounters } from '../../ssh/counters.ts';
 import ownPathsScript from '../disks/own-paths.sh';
 import containersScript from '../nodes/containers.sh';
 import definitionsScript from '../nodes/definitions.sh';
-import { type CachedMachineFacts, observeScriptArguments, parseObservedMachine } from '../observation/observation.ts';
-import observeScript from '../observation/observe.sh';
+import {
+  type CachedMachineFacts,
+  OBSERVE_SCRIPT,
+  observeScriptArguments,
+  parseObservedMachine,
+} from '../observation/observation.ts';
 import filesScript from '../settings/files.sh';
 import { parseJsonOrNull } from './command-output.ts';
 import { operationError, preRebootCommandError, pullError } from './operation-errors.ts';
@@ -106,7 +110,7 @@ export async function openMachineSession(
   const { stream, stderr } = await connection.open(sessionCommand(nonce, host, context));
 
   const channel = new ShellRequestChannel(stream, stderr, nonce, host.address);
-  channel.send({ operationName: 'load', payload: Buffer.from(minifyScript(observeScript)) });
+  channel.send({ operationName: 'load', payload: Buffer.from(minifyScript(OBSERVE_SCRIPT)) });
   const ready = await channel.answer('the session was started', context.cluster.timeouts.query);
   if (ready.exitCode !== 0) throw operationError(host, 'starting the session', ready.output.toString());
 

@@ -62,10 +62,23 @@ do_record() {
 # make_parent FILE
 make_parent() { [ -d "${1%/*}" ] || mkdir -p "${1%/*}"; }
 
+# create FILE COMMAND...: writes its output into a new file. A container can put a link into its folders, and root must not
+# write to wherever that leads.
+create() {
+  new_file=$1
+  shift
+  if [ -e "$new_file" ] || [ -L "$new_file" ]; then rm -f "$new_file"; fi
+  set -C
+  "$@" >"$new_file"
+  set -- $?
+  set +C
+  return "$1"
+}
+
 # put FILE < text: writes all or nothing. Uses cat, because the printf of the shell calls a full disk an I/O error.
 put() {
   make_parent "$1" || return 1
-  { cat >"$1.starrocks-ha-new" && mv -fT "$1.starrocks-ha-new" "$1"; } || {
+  { create "$1.starrocks-ha-new" cat && mv -fT "$1.starrocks-ha-new" "$1"; } || {
     rm -f "$1.starrocks-ha-new"
     return 1
   }
@@ -73,7 +86,7 @@ put() {
 
 # write FILE TEXT: like put, but without a program; if that fails, put prints the reason
 write() {
-  { make_parent "$1" && printf '%s\n' "$2" >"$1.starrocks-ha-new"; } 2>/dev/null && mv -fT "$1.starrocks-ha-new" "$1" && return
+  { make_parent "$1" && create "$1.starrocks-ha-new" printf '%s\n' "$2"; } 2>/dev/null && mv -fT "$1.starrocks-ha-new" "$1" && return
   printf '%s\n' "$2" | put "$1"
 }
 
