@@ -123,14 +123,19 @@ export function dockerContract(machine: () => Machine): void {
   });
 
   it('`docker ps` lists the container with its label, and `docker logs` shows its log', async () => {
-    const { stdout } = await docker('ps', '-a', '--no-trunc', '--format', '{{json .}}');
+    const fields = ['ID', 'Names', 'Image', 'Command', 'Labels', 'Mounts', 'State'];
+    const format = `{${fields.map(name => `"${name}":{{json .${name}}}`)}}`;
+    const { stdout } = await docker('ps', '-a', '--no-trunc', '--format', format);
     const listed = stdout
       .trim()
       .split('\n')
       .map(line => JSON.parse(line))
       .find(one => one.Names === 'starrocks-fe');
     expect(listed.ID).toBe(await id());
-    expect((await docker('ps', '-aq', '--no-trunc')).stdout).toBe(`${await id()}\n`);
+    expect(Object.values(listed).map(value => typeof value)).toEqual(fields.map(() => 'string'));
+    const idsNamed = async (part: string) =>
+      (await docker('ps', '-aq', '--no-trunc', '--filter', `name=${part}`)).stdout;
+    expect([await idsNamed('starrocks-'), await idsNamed('other-')]).toEqual([`${await id()}\n`, '']);
     expect(await inspect('{{.Name}} {{.Id}} {{.State.StartedAt}}')).toMatch(/^\/starrocks-fe \w{64} \d{4}-\S+Z$/);
     expect(listed.Labels.split(',')).toContain('starrocks-ha.cluster=contract');
     await expect.poll(async () => (await docker('logs', '--tail', '5', 'starrocks-fe')).stdout).toContain('started');

@@ -122,8 +122,8 @@ export class Engine {
             : only(rest, ['--format', '{{.Server.Version}}'], '28.5.2\n'),
         );
       case 'ps':
-        if (rest[0] === '-aq') return ok(only(rest, ['-aq', '--no-trunc'], this.#ids()));
-        return ok(only(rest, ['-a', '--no-trunc', '--format', '{{json .}}'], this.#list()));
+        if (rest[0] === '-aq') return ok(this.#ids(rest));
+        return ok(only(rest.slice(0, -1), ['-a', '--no-trunc', '--format'], this.#list(rest.at(-1) ?? '')));
       case 'inspect':
         return this.#inspect(rest);
       case 'image':
@@ -191,26 +191,36 @@ export class Engine {
     this.#containers.delete(container);
   }
 
-  #ids(): string {
-    return this.containers.map(({ id }) => `${id}\n`).join('');
+  #ids(args: readonly string[]): string {
+    const part = /^name=([\w-]+)$/.exec(args[3] ?? '')?.[1];
+    const found = this.containers.filter(({ service }) => service.container.includes(part ?? ''));
+    const filter = part === undefined ? [] : ['--filter', `name=${part}`];
+    return only(args, ['-aq', '--no-trunc', ...filter], found.map(({ id }) => `${id}\n`).join(''));
   }
 
-  #list(): string {
-    return this.containers
-      .map(({ id, service, status }) =>
-        JSON.stringify({
-          Command: JSON.stringify(service.command.join(' ')),
-          ID: id,
-          Image: service.image,
-          Labels: Object.entries(service.labels)
-            .map(([key, value]) => `${key}=${value}`)
-            .join(','),
-          Names: service.container,
-          State: status,
-        }),
-      )
-      .map(line => `${line}\n`)
-      .join('');
+  /** @param format has `{{json .FIELD}}`, or `{{json .}}` as earlier versions of the program do */
+  #list(format: string): string {
+    const rows = this.containers.map(
+      ({ id, service, status }): Readonly<Record<string, string>> => ({
+        Command: JSON.stringify(service.command.join(' ')),
+        ID: id,
+        Image: service.image,
+        Labels: Object.entries(service.labels)
+          .map(([key, value]) => `${key}=${value}`)
+          .join(','),
+        Mounts: service.mounts.map(({ source }) => source).join(','),
+        Names: service.container,
+        State: status,
+      }),
+    );
+
+    const lineOf = (row: (typeof rows)[number]): string =>
+      format.replace(/\{\{(.*?)\}\}/g, (action, text: string) => {
+        const value = text === 'json .' ? row : row[text.replace(/^json \./, '')];
+        if (value === undefined) throw new DockerError(`template parsing error: the sandbox does not know ${action}`);
+        return JSON.stringify(value);
+      });
+    return rows.map(row => `${lineOf(row)}\n`).join('');
   }
 
   #inspect(args: readonly string[]): Answer {

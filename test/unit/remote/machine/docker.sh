@@ -13,7 +13,11 @@ case $1 in
   version) echo 28.5.2 ;;
   info) cat "$FAKE/info" 2>/dev/null ;;
   context) echo "${DOCKER_HOST:-unix:///var/run/docker.sock}" ;;
-  ps) [ ! -e "$FAKE/ps" ] || cat "$FAKE/ps" ;;
+  ps)
+    # Docker 29 measures each container for these formats, and fails if a file vanishes meanwhile.
+    case $* in *'json .}}'* | *.Size* | *--size* | *'--format json'*) echo 'snapshotter.Usage failed' >&2; exit 1 ;; esac
+    [ ! -e "$FAKE/ps" ] || cat "$FAKE/ps"
+    ;;
   inspect)
     [ "$2" = --format ] || { cat "$FAKE/inspect"; exit; }
     [ ! -e "$FAKE/image/$4" ] || { echo 'template: :1:8: map has no entry for key "State"' >&2; exit 1; }

@@ -145,7 +145,7 @@ test("the inventory finds a podman container, although podman's JSON has another
   docker(start('fe', ''));
   const [inspected, listed] = ['inspected', 'listed'].map(name => readFileSync(join(folder, name), 'utf8'));
   writeFileSync(join(folder, 'inspected'), inspected?.replace('sha256:fe', 'fe') ?? '');
-  writeFileSync(join(folder, 'listed'), listed?.replaceAll('"ID"', '"Id"').replace('"sr"', '["sr"]') ?? '');
+  writeFileSync(join(folder, 'listed'), listed?.replace('"sr"', '["sr"]') ?? '');
   const asked = `'image inspect --format '*' fe') echo 'fe ["JAVA_HOME=/java","LANG=C"]' ;;`;
   writeFileSync(join(folder, 'docker'), readFileSync(join(folder, 'docker'), 'utf8').replace('esac', `${asked}\nesac`));
   expect(own(look())).toMatchObject([{ kind: 'fe', container: { name: 'sr', env: { TZ: 'Asia/Tokyo' } } }]);

@@ -176,7 +176,7 @@ export async function addFactsOfWorkLeft(
 
 /** The timeout for contacting a machine that was removed while unreachable. It is short, as most never come back. */
 const REMOVED_HOST_LIMIT_MS = 4000;
-const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
+const LIST_CONTAINERS = `docker ps -a --no-trunc --format '{"Labels":{{json .Labels}},"State":{{json .State}}}'`;
 
 /**
  * Finds machines that were removed from the cluster while unreachable, and whose containers run again now that they are

@@ -304,7 +304,7 @@ function limitsOf(
   };
 }
 
-/** A line of `docker ps --format json`. */
+/** A line of `docker ps`, with the fields that observe.sh asks for. */
 interface DockerPsRow {
   readonly ID: string;
   readonly Names: string;

@@ -13,13 +13,14 @@ exec </dev/null
 # put_answer NAME < text
 put_answer() { printf '\n%s %s\n' "$1" "$(head -c 1000000 | base64 -w 0)"; }
 
-# Prints what docker knows of each container that looks like a node. podman writes `Id` where Docker writes `ID`.
+# Prints what docker knows of each container that looks like a node. With all fields, it would measure each container.
 inspect_containers() {
   command -v docker >/dev/null 2>&1 || return 0
-  list=$(timeout 15 docker ps -a --no-trunc --format '{{json .}}' 2>/dev/null) || return
+  fields='{"ID":{{json .ID}},"Names":{{json .Names}},"Image":{{json .Image}},"Command":{{json .Command}},"Labels":{{json .Labels}},"Mounts":{{json .Mounts}}}'
+  list=$(timeout 15 docker ps -a --no-trunc --format "$fields" 2>/dev/null) || return
   ids=$(printf '%s\n' "$list" |
     grep -E 'starrocks|(fe|be|cn|allin1)-ubuntu|start_(fe|be|cn|backend)\.sh|(fe|be|cn)_entrypoint\.sh' |
-    sed -nE 's/.*"I[Dd]":"([0-9a-f]*)".*/\1/p')
+    sed -nE 's/.*"ID":"([0-9a-f]*)".*/\1/p')
   # shellcheck disable=SC2086 # ids are words
   [ -z "$ids" ] || timeout 15 docker inspect $ids 2>/dev/null
 }

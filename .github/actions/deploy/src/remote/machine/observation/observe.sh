@@ -43,6 +43,8 @@ report_missing_tools() {
 check_find() { find / -maxdepth 0 -printf '' -quit 2>/dev/null || fact lacking 'find of GNU findutils'; }
 
 # --- docker: missing, forbidden and stopped need three different fixes
+# With all fields, Docker would measure the files of every container. That is slow, and fails if one of them vanishes meanwhile.
+listed_fields='{"ID":{{json .ID}},"Names":{{json .Names}},"Image":{{json .Image}},"Command":{{json .Command}},"Labels":{{json .Labels}}}'
 # try_docker ARGUMENT...: sets `docker_answer` to its answer or error, and `docker_code`; one that hangs must not block the rest
 try_docker() {
   docker_answer=$(timeout "$docker_seconds" docker "$@" 2>&1)
@@ -77,7 +79,7 @@ find_containers() {
     fact docker-error "$(printf %.1000s "$docker_answer")"
   elif [ -z "$is_repeat" ] && ! { try_docker compose version --short && compose=${docker_answer##*"$line_end"}; }; then
     case $docker_answer in no-answer) fact docker-error no-answer ;; *) fact docker-error no-compose ;; esac
-  elif ! try_docker ps -a --no-trunc --format '{{json .}}'; then
+  elif ! try_docker ps -a --no-trunc --format "$listed_fields"; then
     fact docker-error "$(printf %.1000s "$docker_answer")"
   elif container_list=$docker_answer && ! inspect_containers "$container_list"; then
     fact docker-error no-answer

@@ -16,10 +16,10 @@ known_names() {
   wait
 }
 
-# copied_names NAMES: prints `CONTAINER PATH NAME=ADDRESS …;` for each running container, with the names for which its copy of
+# copied_names NAMES: prints `CONTAINER PATH NAME=ADDRESS …;` for each running container of ours, with the names for which its copy of
 # /etc/hosts has another line than the machine's file; `?` where it has none
 copied_names() {
-  [ -n "$1" ] && ids=$(ask_docker ps -aq --no-trunc) && [ -n "$ids" ] || return 0
+  [ -n "$1" ] && ids=$(ask_docker ps -aq --no-trunc --filter name=starrocks-) && [ -n "$ids" ] || return 0
   # shellcheck disable=SC2086 # ids are words
   ask_docker inspect --format '{{.State.Running}} {{.Name}} {{.HostsPath}}' $ids | awk -v names="$1" -v own="$machine_root/etc/hosts" '
     function scan(path,   line, word, n, i, more) {
