@@ -23,6 +23,7 @@ import { checkRestartWindow } from './restart-window.ts';
 import { checkConfSecrets, checkPassword } from './secret-variables.ts';
 import { checkSharedData } from './shared-data.ts';
 import { checkSsh } from './ssh.ts';
+import { checkTimeZones } from './time-zones.ts';
 import {
   checkFollowerLocations,
   checkFollowers,
@@ -73,6 +74,7 @@ const RULES: readonly ((draft: UnvalidatedCluster, previous: unknown) => Cluster
   checkVariableValues,
   checkIrreversibleSettings,
   checkContainerEnvAndSecrets,
+  checkTimeZones,
   checkConfSecrets,
   checkExtraHosts,
   checkContainerFiles,

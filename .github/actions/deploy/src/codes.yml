@@ -740,6 +740,9 @@ cluster-yaml:
     E_STORAGE_SHARED:
       means: "A folder is used twice, or is inside another one."
       do: "Give each use its own folder."
+    E_TIME_ZONE:
+      means: "`TZ` is no time zone, such as `Asia/Beijing`, or means another one than it seems to, such as `UTC+8`."
+      do: "Write the zone that the hint names. The nodes restart with the next deploy."
     E_TYPE:
       means: "A value has the wrong type, such as a list for a number."
       do: "See the example in the [key tables](keys.md)."
@@ -835,6 +838,9 @@ warnings:
     W_STORAGE_CAPACITY:
       means: "StarRocks ignores `capacity`."
       do: "See [that key](keys-nodes.md) for other limits."
+    W_TIME_ZONE:
+      means: "`TZ` of the nodes and the variable `time_zone` name different zones."
+      do: "Give both the same zone."
     W_USER_NAME:
       means: "The user differs from `root` only in case, so it is another user."
       do: "Write `root`."
