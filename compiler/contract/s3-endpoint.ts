@@ -23,6 +23,9 @@ export function awsDomainOf(region: string): string {
 /** Whether an endpoint, with or without a scheme, is AWS' own S3. */
 export const isAwsEndpoint = (endpoint: string): boolean => AWS_S3_HOST.test(endpoint.toLowerCase());
 
+/** With `true`, StarRocks names the bucket in the path of a request, and with `false` in the host name. */
+export const PATH_STYLE = 'aws.s3.enable_path_style_access';
+
 /**
  * Returns the properties for a bucket that has answered at a path-style address, and may have no host name of its own.
  * AWS requires the bucket's name in the host name, and a style that the properties name stays.
@@ -31,7 +34,7 @@ export function withPathStyle(properties: Properties): Properties {
   const endpoint = properties['aws.s3.endpoint'];
   if (!endpoint || isAwsEndpoint(endpoint)) return properties;
 
-  return { 'aws.s3.enable_path_style_access': 'true', ...properties };
+  return { [PATH_STYLE]: 'true', ...properties };
 }
 
 /**

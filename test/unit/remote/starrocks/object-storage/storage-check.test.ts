@@ -16,6 +16,8 @@ beforeAll(async () => {
   server = createServer((request, response) => {
     requests.push(`${request.method} ${request.headers.host} ${request.url?.replace(/[0-9a-f]{12}$/, '*')}`);
     authorization = request.headers.authorization ?? '';
+    const isByPath = request.url?.startsWith('/lake/');
+    if (request.headers.host?.endsWith(isByPath ? 'only-by-name' : 'only-by-path')) response.statusCode = 403;
     response.end();
   });
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve));
@@ -97,4 +99,29 @@ it('the storage check vouches for the path style only if it has written an objec
     );
   expect(await found({ 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' })).toEqual({ isByPath: true });
   expect(await found({})).toEqual({ isByPath: false });
+});
+
+const STYLE = 'aws.s3.enable_path_style_access';
+
+it.each([
+  ['shared_data', 'only-by-name', 'true', 'false'],
+  ['shared_data', 'only-by-path', 'false', 'true'],
+  ['backup', 'only-by-name', 'true', 'false'],
+  ['backup', 'only-by-path', 'false', 'true'],
+] as const)(
+  'the check of `%s` at %s fails with the path style %s, and passes with %s',
+  async (key, host, wrong, right) => {
+    const withStyle = (style: string) =>
+      asked({ 'aws.s3.endpoint': `http://${host}`, [STYLE]: style }, 's3://lake/a', key);
+    expect(await withStyle(wrong)).toContain(`Write \`${STYLE}: ${right}\` under \`${key}.properties\`.`);
+    expect(await withStyle(right)).toMatch(/ ok$/);
+    expect(requests).toHaveLength(3);
+  },
+);
+
+it('the storage check finds the host name of a bucket if no style is declared', async () => {
+  const secrets = { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' };
+  const settings = { location: 's3://lake/a', properties: { 'aws.s3.endpoint': 'http://only-by-name' }, secrets };
+  const found = await checkStorage(ask, settings, { key: 'shared_data', timeoutMs: 2000 });
+  expect(found).toEqual({ isByPath: false, isByName: true });
 });

@@ -55,6 +55,14 @@ it.each([
   },
 );
 
+it('a storage volume loses the path style of its earlier server if the new one has answered only by name', async () => {
+  const sql = new Volumes();
+  const at = (endpoint: string) => onS3({ 'aws.s3.endpoint': endpoint }, { ...KEYS.secrets });
+  await createOrUpdateStorageVolume(sql, { ...at('http://minio:9000'), isByPath: true });
+  await createOrUpdateStorageVolume(sql, { ...at('https://objects.example'), isByPath: false, isByName: true });
+  expect((await sql.shown())['aws.s3.enable_path_style_access']).toBe('false');
+});
+
 it('a storage volume that still has an old authentication method enabled is updated', async () => {
   const sql = new Volumes();
   await createOrUpdateStorageVolume(sql, KEYS);

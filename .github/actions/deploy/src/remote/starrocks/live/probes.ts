@@ -12,7 +12,7 @@ import { readOwnRole } from '../nodes/fe-role.ts';
 import { readBucketHealth } from '../object-storage/bucket-health.ts';
 import { checkDataIsAtEndpoint, checkEndpointHasScheme } from '../object-storage/endpoint-change.ts';
 import { checkStorage } from '../object-storage/storage-check.ts';
-import type { VolumeSettings } from '../object-storage/storage-volume.ts';
+import type { TestedStyle, VolumeSettings } from '../object-storage/storage-volume.ts';
 import type { FeConnectionSettings } from '../session/login.ts';
 import { connectToFirstReachable } from '../session/retry.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -31,7 +31,7 @@ const PARALLEL_PROBES = 64;
 /** Checks whether nodes, proxies and the object storage answer. */
 export class LiveProbes {
   readonly #access: ClusterAccess;
-  #isBucketByPath = false;
+  #testedStyle: TestedStyle = { isByPath: false };
 
   constructor(access: ClusterAccess) {
     this.#access = access;
@@ -131,7 +131,7 @@ export class LiveProbes {
     if (volume === undefined) return [];
 
     const warnings = checkEndpointHasScheme(volume, rows.known ? rows.value.volume?.endpoint : undefined);
-    this.#isBucketByPath = (await checkStorage(route, volume, { key: 'shared_data', timeoutMs })).isByPath;
+    this.#testedStyle = await checkStorage(route, volume, { key: 'shared_data', timeoutMs });
     if (!rows.known || !rows.value.volume) return warnings;
 
     const mayHaveTables = async (): Promise<boolean> => {
@@ -161,7 +161,7 @@ export class LiveProbes {
   /** The settings of the storage volume, with what `checkVolume` has found. */
   get testedVolume(): VolumeSettings | undefined {
     const { volume } = this.#access.options;
-    return volume && { ...volume, isByPath: this.#isBucketByPath };
+    return volume && { ...volume, ...this.#testedStyle };
   }
 }
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
+import { type BucketKey, PATH_STYLE } from '#compiler/contract/s3-endpoint.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { MachineRoute } from '../cluster-state.ts';
 import { type Continuation, continuationOf, listingQuery } from './bucket-listing.ts';
@@ -25,7 +25,7 @@ import {
   storageRefusalHint,
   unescapeXml,
 } from './storage-errors.ts';
-import type { VolumeSettings } from './storage-volume.ts';
+import type { TestedStyle, VolumeSettings } from './storage-volume.ts';
 
 /**
  * Makes the leader upload a small object into the empty folder `location`, and returns the object's name there.
@@ -39,7 +39,7 @@ export type FrontendUpload = (location: string, isByPath: boolean) => Promise<st
  * only checks that the service is reachable and, for S3, that the bucket exists.
  * @param upload is tried if the bucket refuses uploads without a checksum. By default an FE sends none, and it ignores
  * the refusal (HdfsUtil.HdfsWriter.close), so a backup would fail only after its whole copy, and name no cause.
- * @returns whether an object was written at a path-style address
+ * @returns whether an object was written at a path-style address, or at the bucket's host name
  * @throws DeployError E_STORAGE, or what `upload` throws
  */
 export async function checkStorage(
@@ -47,7 +47,7 @@ export async function checkStorage(
   settings: VolumeSettings,
   options: StorageOptions,
   upload?: FrontendUpload,
-): Promise<{ readonly isByPath: boolean }> {
+): Promise<TestedStyle> {
   const { location } = settings;
   const withService = <T>(work: (service: StorageService) => Promise<T>) =>
     withStorageService(route, settings, options, work);
@@ -62,7 +62,7 @@ export async function checkStorage(
 
   const { url, keys, isPathStyle, demandsChecksums } = probe;
   // Without keys, a service that refuses path-style addresses answers like one that wants a login.
-  const passed = { isByPath: isPathStyle && keys !== null };
+  const passed = { isByPath: isPathStyle && keys !== null, ...(!isPathStyle && keys !== null && { isByName: true }) };
   if (upload === undefined || !demandsChecksums) return passed;
 
   const uploadedName = await upload(location.replace(/\/*$/, `/${name}`), isPathStyle);
@@ -139,7 +139,10 @@ async function checkBucket(
   return atEitherAddress(service, settings, key, attempt);
 }
 
-/** Tries the bucket by path, and then by host name. @throws DeployError E_STORAGE if both are refused */
+/**
+ * Tries the bucket at the address that StarRocks will use: in the declared style, or else by path and then by host name.
+ * @throws DeployError E_STORAGE
+ */
 async function atEitherAddress<T extends object>(
   service: StorageService,
   settings: VolumeSettings,
@@ -148,6 +151,16 @@ async function atEitherAddress<T extends object>(
 ): Promise<T> {
   const [byPath = '', byName] = bucketUrls(service.endpoint, parseS3Location(settings.location).bucket);
 
+  const declaredStyle = settings.properties[PATH_STYLE];
+  // An IP address has no names below it, so StarRocks asks it by path in any case.
+  if (declaredStyle !== undefined && byName !== undefined) {
+    return inDeclaredStyle({ byPath, byName, declaredStyle, key }, async address => {
+      const result = await attempt(address);
+      if (isRefusal(result)) throw errorOfRefusal(service, settings, key, result);
+      return result;
+    });
+  }
+
   const first = await attempt(byPath);
   if (!isRefusal(first)) return first;
 
@@ -155,11 +168,45 @@ async function atEitherAddress<T extends object>(
   if (!isRefusal(second)) return second;
 
   const refusesPathStyle = /Domain|Redirect|PathStyle/.test(storageErrorText(first));
-  const refusal = refusesPathStyle ? second : first;
+  throw errorOfRefusal(service, settings, key, refusesPathStyle ? second : first);
+}
+
+function errorOfRefusal(
+  service: StorageService,
+  { location }: VolumeSettings,
+  key: BucketKey,
+  refusal: Refusal,
+): Error {
   const limit = limitOfRefusal(refusal, service.machine);
-  throw limit === null
-    ? refusedError(settings.location, refusal, key)
-    : runnerLimitError(service.endpoint.origin, limit);
+  return limit === null ? refusedError(location, refusal, key) : runnerLimitError(service.endpoint.origin, limit);
+}
+
+interface DeclaredStyle extends Readonly<Record<'byPath' | 'byName' | 'declaredStyle', string>> {
+  readonly key: BucketKey;
+}
+
+/** Passes only at the declared address. It tries the other one to tell a wrong style from other troubles. */
+async function inDeclaredStyle<T>(
+  { byPath, byName, declaredStyle, key }: DeclaredStyle,
+  pass: (address: string) => Promise<T>,
+): Promise<T> {
+  const isByPath = declaredStyle.toLowerCase() === 'true';
+  const [declared, other] = isByPath ? [byPath, byName] : [byName, byPath];
+
+  try {
+    return await pass(declared);
+  } catch (error) {
+    await pass(other).catch(() => Promise.reject(error));
+  }
+
+  // The first try may have met a passing trouble.
+  return pass(declared).catch(() => {
+    throw new DeployError({
+      code: 'E_STORAGE',
+      message: `The bucket works only at ${other}, but \`${PATH_STYLE}\` tells StarRocks to use ${declared}.`,
+      hint: `Write \`${PATH_STYLE}: ${!isByPath}\` under \`${key}.properties\`.`,
+    });
+  });
 }
 
 const isRefusal = (result: object): result is Refusal => 'status' in result;

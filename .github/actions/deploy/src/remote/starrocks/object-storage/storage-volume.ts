@@ -1,6 +1,7 @@
 import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
 import {
   endpointPropertyOf,
+  PATH_STYLE,
   resolveS3Endpoint,
   volumeEndpointOf,
   withPathStyle,
@@ -13,11 +14,14 @@ import { SqlFailure } from '../session/sql-failure.ts';
 import { describeVolumeStatement, parseStorageVolume } from '../survey-statements.ts';
 import { commentAfterChange, compareWithComment, type VolumeValues } from './volume-comment.ts';
 
-/** The location of a bucket, with its properties and credentials. */
-export interface VolumeSettings extends VolumeValues, Pick<BucketSettings, 'location'> {
-  /** The storage test of this run has written at a path-style address. It is no part of what a volume is compared with. */
-  readonly isByPath?: boolean;
+/** Where the storage test of this run has written. It is no part of what a volume is compared with. */
+export interface TestedStyle {
+  readonly isByPath: boolean;
+  readonly isByName?: boolean;
 }
+
+/** The location of a bucket, with its properties and credentials. */
+export interface VolumeSettings extends VolumeValues, Pick<BucketSettings, 'location'>, Partial<TestedStyle> {}
 
 /**
  * Returns a bucket's settings from cluster.yaml with its secrets filled in.
@@ -39,7 +43,15 @@ export function atEndpointOf({ endpoint = '' }: StorageVolume, settings: VolumeS
   const name = endpointPropertyOf(settings.location);
   const secrets =
     settings.secrets && Object.fromEntries(Object.entries(settings.secrets).filter(([key]) => key !== name));
-  return { ...settings, secrets, properties: { ...settings.properties, [name]: endpoint } };
+
+  // The declared style is that of the declared server.
+  const { [PATH_STYLE]: _, ...withoutStyle } = settings.properties;
+  const declaredEndpoint = volumeEndpointOf({
+    ...settings,
+    properties: { ...settings.properties, ...settings.secrets },
+  });
+  const properties = endpoint === declaredEndpoint ? settings.properties : withoutStyle;
+  return { ...settings, secrets, properties: { ...properties, [name]: endpoint } };
 }
 
 /** The name of a volume that this tool creates. */
@@ -162,14 +174,16 @@ const ignoresKeys = (shown: VolumeShown['shownProperties'], { properties, secret
  * @throws SqlFailure without the secrets
  */
 export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
-  const { properties, secrets, isByPath } = settings;
+  const { properties, secrets, isByPath, isByName } = settings;
   const existing = await findVolume(sql, settings);
   const name = existing?.name ?? VOLUME_NAME;
 
   // From 4.1.2 on, the FE writes a test file at these statements, and by default asks BUCKET.HOST for it.
   const addressed = resolveS3Endpoint(isByPath ? withPathStyle(properties) : properties, 'shared_data');
+  // The volume may have kept the path style of an earlier server.
+  const undoneStyle = isByName && existing?.shownProperties[PATH_STYLE] === 'true' && { [PATH_STYLE]: 'false' };
   if (existing?.is_up_to_date !== true)
-    await writeStorageVolume(sql, { name, existing }, settings, { ...addressed, ...secrets });
+    await writeStorageVolume(sql, { name, existing }, settings, { ...undoneStyle, ...addressed, ...secrets });
   if (existing?.is_default !== true) await sql.query(`SET ${sqlName(name)} AS DEFAULT STORAGE VOLUME`);
 }
 
