@@ -112,6 +112,18 @@ export default defineConfig({
       {
         extends: true,
         test: {
+          name: 'oldest-tools',
+          include: [
+            'test/unit/remote/machine/*/{session,observe,move-data,closed-folders,adopted,ask-release,settle}.test.ts',
+          ],
+          env: { SHELLS: 'oldest' },
+          testTimeout: 120_000,
+          hookTimeout: 120_000,
+        },
+      },
+      {
+        extends: true,
+        test: {
           name: 'shells',
           include: [
             'test/unit/remote/machine/{session/session,observation/observe}.test.ts',

@@ -27,6 +27,7 @@ import type {
 } from '#compiler/contract/cluster-json.ts';
 import type { ExecResult, SshConnection } from '#deploy/remote/ssh/connection.ts';
 import { cluster as usualCluster } from '../../planner/plan/worlds.ts';
+import { oldestTools } from './oldest-tools.ts';
 import { withoutOthers } from './usual-commands.ts';
 import { uutils, withoutUutils } from './uutils.ts';
 
@@ -48,21 +49,25 @@ const texts: Readonly<Record<string, { text: string; service: ServiceName | null
  * place of GNU's coreutils.
  */
 export const shells = ['dash', 'bash', 'bash 5.0', 'busybox', 'dash with uutils'] as const;
-export type Shell = (typeof shells)[number];
+/** The oldest shell and tools that the manual allows. */
+const OLDEST = 'the tools of CentOS 7';
+export type Shell = (typeof shells)[number] | typeof OLDEST;
 
 /**
  * A suite for each of these kinds of machines, named after it. `test:ci` has the first kind only, and `test:rest`
- * the others.
+ * the others, and the oldest tools.
  */
 export function describeOnMachines(kinds: readonly Shell[], name: string, tests: (shell: Shell) => void): void {
-  for (const shell of process.env['SHELLS'] === 'others' ? kinds.slice(1) : kinds.slice(0, 1)) {
+  const kindsByChoice: Readonly<Record<string, readonly Shell[]>> = { others: kinds.slice(1), oldest: [OLDEST] };
+  for (const shell of kindsByChoice[process.env['SHELLS'] ?? ''] ?? kinds.slice(0, 1)) {
     describe.skipIf(shell === 'dash with uutils' && withoutUutils)(`${name} ${shell}`, () => tests(shell));
   }
 }
 
 function installShell(shell: Shell, path: string): void {
-  const older = '#!/usr/bin/bash\nBASH_COMPAT=50 exec -a sh /usr/bin/bash "$@"\n';
-  if (shell === 'bash 5.0') writeFileSync(path, older, { mode: 0o755 });
+  const older = (level: number) => `#!/usr/bin/bash\nBASH_COMPAT=${level} exec -a sh /usr/bin/bash "$@"\n`;
+  if (shell === 'bash 5.0') writeFileSync(path, older(50), { mode: 0o755 });
+  else if (shell === OLDEST) writeFileSync(path, older(42), { mode: 0o755 });
   else symlinkSync(`/usr/bin/${shell.split(' ')[0]}`, path);
 }
 
@@ -108,7 +113,8 @@ export class Machine {
     chmodSync(this.#strayed, 0o666);
     const hidden = commands === 'usual' ? [withoutOthers] : [];
     const coreutils = shell === 'dash with uutils' ? [uutils] : [];
-    this.#path = [bin, ...hidden, ...coreutils, process.env['PATH']].join(':');
+    const oldest = shell === OLDEST ? [oldestTools] : [];
+    this.#path = [bin, ...hidden, ...coreutils, ...oldest, process.env['PATH']].join(':');
     this.host = compiledHost(join(this.root, folder));
     this.files = new Map(Object.entries(texts).map(([path, { text }]) => [path, Buffer.from(text)]));
     // root may do everything: somebody else must try what is not permitted.

@@ -20,6 +20,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { DeployError } from '#deploy/base/error.ts';
+import { loadRecordOf, loadRecordText } from '#deploy/planner/world/loads/load-record.ts';
 import {
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,
@@ -36,6 +37,7 @@ import { type MachineSession, openMachineSession, SESSION_SCRIPT } from '#deploy
 import type { SshConnection } from '#deploy/remote/ssh/connection.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import unlockScript from '#deploy/run/machines/unlock.sh';
+import { emptyWorld } from '../../../planner/plan/worlds.ts';
 import { hostileTexts } from '../../../planner/review/hostile.ts';
 import { problemOf } from '../../../problem-of.ts';
 import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from '../machine.ts';
@@ -754,6 +756,41 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     expect((await s.observe()).fe.state.uncompared_backends).toEqual(endpoints);
     await s.run({ kind: 'writeUncompared', host: at, endpoints: [] });
     expect((await s.observe()).fe.state.uncompared_backends).toBeUndefined();
+  });
+
+  it('writes the id of a running BE, its blacklist entries, and the record of loads', async () => {
+    const m = machine(shell);
+    const service = 'starrocks-be';
+    m.container(service, BE_DIGEST);
+    m.set('../deploy/data/be/storage/cluster_id', '7-4.1.8');
+    const s = await locked(m);
+
+    await s.run({ kind: 'claimFolders', host: at, service, folders: [join(m.deploy, 'data/be/storage')] });
+    expect(m.read('state/be/starrocks-ha.owner')).toMatch(/^[\w-]{36}\n$/);
+    expect(m.read('data/be/storage/starrocks-ha.owner')).toBe(m.read('state/be/starrocks-ha.owner'));
+
+    await s.run({ kind: 'writeBlacklisted', host: at, service, frontends: ['10.0.0.1', '10.0.0.2'] });
+    expect(m.read('state/be/blacklisted')).toBe('10.0.0.1 10.0.0.2\n');
+
+    const record = { ...loadRecordOf(emptyWorld(cluster)), format: 2, cluster_id: '7' } as const;
+    await s.run({ kind: 'writeLoads', host: at, record });
+    expect(m.read('state/fe/loads')).toBe(`${loadRecordText(record)}\n`);
+  });
+
+  it('saves each phase of a recovery, and changes none while the disk cannot be flushed', async () => {
+    const m = machine(shell);
+    const record = 'data/fe/meta/image/starrocks-ha.recovery';
+    m.set('../deploy/data/fe/meta/image/ROLE', 'role=FOLLOWER');
+    const s = await locked(m);
+    await s.run({ kind: 'writeRecovery', host: at, phase: 'reset' });
+
+    m.fakeCommand('sync', 'exit 1');
+    await expect(s.run({ kind: 'writeRecovery', host: at, phase: null })).rejects.toThrow('cannot be written');
+    expect(m.read(record)).toBe('reset\n');
+
+    rmSync(join(m.root, 'bin/sync'));
+    await s.run({ kind: 'writeRecovery', host: at, phase: null });
+    expect(m.read(record)).toBeNull();
   });
 
   it('records the guard of metadata images with the own setting and a newer writer, and deletes it again', async () => {

@@ -83,7 +83,8 @@ may_sudo() {
 }
 
 missing_tools() {
-  for tool in awk base64 cat cut date df find flock grep head id mkdir mv rm sed sha256sum sort tail tar timeout tr; do
+  set -- awk base64 cat chmod chown comm cp cut date dd df du find flock grep head id mkdir mktemp mv nice readlink rm rmdir sed
+  for tool in "$@" sha256sum sleep sort stat sync tail tar timeout touch tr wc xargs; do
     has_program "$tool" || printf '%s ' "$tool"
   done
 }

@@ -68,6 +68,8 @@ do_writeRecovery() {
   take_arguments meta state_copy phase
   file=$meta/image/starrocks-ha.recovery
   [ -s "$meta/image/ROLE" ] || die "$meta holds no metadata"
+  # A failure after the change would leave a run that has failed, and no phase from which the next one could go on.
+  flush_disk_of "$meta/image" || die "$file cannot be written"
   if [ -z "$phase" ]; then
     rm -f "$file" || die "$file cannot be removed"
   else
@@ -77,7 +79,7 @@ do_writeRecovery() {
   [ "$phase" != reset ] || rm -f "$dir/state/fe/starrocks-ha.stamp"
   # The FE is the only member now.
   rm -f "$dir/state/fe/peers" "$state_copy/peers" || die "$state_copy/peers cannot be removed"
-  sync -f "$meta/image"
+  flush_disk_of "$meta/image"
 }
 
 # writeUncompared [ENDPOINT...]: without an endpoint, removes the file
@@ -86,7 +88,7 @@ do_writeUncompared() {
   if [ $# -eq 0 ]; then
     rm -f "$file" || die "$file cannot be removed"
   else
-    { printf '%s\n' "$@" | put "$file" && sync -f "$file"; } || die "$file cannot be written"
+    { printf '%s\n' "$@" | put "$file" && flush_disk_of "$file"; } || die "$file cannot be written"
   fi
 }
 
@@ -100,7 +102,7 @@ do_claimFolders() {
   [ -n "$id" ] || read -r id </proc/sys/kernel/random/uuid || die 'the kernel gives no random id'
   for folder; do [ -s "$folder/cluster_id" ] || die "$folder holds no data"; done
   for folder in "$@" "$state_folder"; do
-    { write "$folder/starrocks-ha.owner" "$id" && sync -f "$folder"; } || die "$folder/starrocks-ha.owner cannot be written"
+    { write "$folder/starrocks-ha.owner" "$id" && flush_disk_of "$folder"; } || die "$folder/starrocks-ha.owner cannot be written"
   done
 }
 

@@ -90,6 +90,9 @@ write() {
   printf '%s\n' "$2" | put "$1"
 }
 
+# flush_disk_of PATH: before coreutils 8.24, sync takes no option, and writes out all disks
+flush_disk_of() { sync -f "$1" 2>/dev/null || sync "$1"; }
+
 # move_into_place FILE TARGET: if a container starts while a file that it mounts is missing, as on a new disk, Docker creates
 # an empty folder there
 move_into_place() {
