@@ -76,6 +76,13 @@ export function checkBackupSettings({ backup, shared_data, starrocks }: Unvalida
       'Delete `backup` until you have upgraded.',
     );
 
+  const [, s3Scheme] = /^(oss|cosn?|obs|tos|ks3):\/\//.exec(value) ?? [];
+  if (s3Scheme !== undefined)
+    return refuse(
+      `A backup does not take \`${s3Scheme}://\`, but such a bucket works as s3://.`,
+      `Write \`${value.replace(s3Scheme, 's3')}\`, and the address of the service as \`aws.s3.endpoint\` below \`properties\`.`,
+    );
+
   if (!value.startsWith('s3://'))
     return refuse(
       'Backups go only into an S3 bucket, and not into a folder or another storage.',

@@ -10,6 +10,7 @@ import {
 import { IRREVERSIBLE_SETTINGS, isAtLeast, seriesOf } from '../releases/release-table.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, whyConfKeyIsForbidden } from './conf.ts';
+import { isCertainSecret, suggestEnvName } from './secret-detection.ts';
 import { isStorageKey } from './storage-conf.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
@@ -39,17 +40,35 @@ const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =
  * because a newer release may have it.
  */
 function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
+  if (NON_GLOBAL_VARIABLES.has(name)) return hintForFixedVariable(name);
   if (sessionVariables.has(name)) return 'It is a SQL variable: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))
     return 'Object storage is described once, under `shared_data`: move it there.';
 
   const otherFile = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
-  if (knownConfKeys[otherFile].has(name)) return `Write it under \`${otherFile}\`.`;
+  if (knownConfKeys[otherFile].has(name)) return hintToMove(name, otherFile, otherFile);
 
   const nearest = nearestName(name, knownConfKeys[file]);
   if (nearest === undefined) return undefined;
   return `Did you mean \`${nearest}\`? ${whyConfKeyIsForbidden(nearest, file)?.hint ?? ''}`.trim();
 }
+
+/** Sends a key to its own conf file, unless that would refuse it too. */
+function hintToMove(name: string, file: ConfFile, place: string): string {
+  const refusal = whyConfKeyIsForbidden(name, file);
+  if (refusal !== undefined) return refusal.hint;
+  if (!isCertainSecret(name, 'any')) return `Write it under \`${place}\`.`;
+
+  return isStorageKey(name)
+    ? 'Delete the line. The keys of object storage belong in `shared_data.secrets`.'
+    : `Write \`${file.replace('conf', 'secrets')}: { ${name}: ${suggestEnvName(name)} }\` under \`defaults\`.`;
+}
+
+/** Returns the hint for a variable that `variables` refuses. */
+const hintForFixedVariable = (name: string): string =>
+  ['lower_case_table_names', 'enable_table_name_case_insensitive'].includes(name)
+    ? 'Delete the line. Only a new cluster can ignore the case of table names: before its first deploy, write `enable_table_name_case_insensitive: true` under `defaults.fe_conf`.'
+    : 'Delete the line.';
 
 const nearestName = (name: string, names: ReadonlySet<string>): string | undefined =>
   nearestMatch(name, [...names], name.length < 15 ? 1 : 2);
@@ -60,7 +79,9 @@ const nearestName = (name: string, names: ReadonlySet<string>): string | undefin
  */
 function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
   if (NON_GLOBAL_VARIABLES.has(name))
-    return [{ code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: 'Delete the line.' }];
+    return [
+      { code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: hintForFixedVariable(name) },
+    ];
   if (knownSqlVariables.has(name)) return [];
 
   const message = `StarRocks has no variable \`${name}\`.`;
@@ -72,10 +93,11 @@ function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
 
 function hintForUnknownVariable(name: string): string | undefined {
   const file = (['fe_conf', 'be_conf'] as const).find(confFile => knownConfKeys[confFile].has(name));
-  if (file !== undefined) return `Write it under \`defaults.${file}\`.`;
+  if (file !== undefined) return hintToMove(name, file, `defaults.${file}`);
 
   const nearest = nearestName(name.replace(/^(@@)?global[. ]/i, ''), knownSqlVariables);
-  return nearest && `Did you mean \`${nearest}\`?`;
+  if (nearest === undefined) return undefined;
+  return NON_GLOBAL_VARIABLES.has(nearest) ? hintForFixedVariable(nearest) : `Did you mean \`${nearest}\`?`;
 }
 
 /** Warns of settings with which BEs write data that older releases cannot read. */

@@ -33,7 +33,7 @@ export const isAwsAccessKey = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{1
 /** Further forms that only secrets have: a private key, a token of GitHub, a JSON web token, a login in a URL. */
 const SECRET_FORM = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
 
-const isCertainSecret = (name: string, value: string): boolean =>
+export const isCertainSecret = (name: string, value: string): boolean =>
   isSecretKey(name) || isAwsAccessKey(value) || SECRET_FORM.test(value);
 
 /** Matches a URL with a user part, which may be a token. Azure URLs are exempt: they have a container's name there. */
