@@ -24,7 +24,13 @@ import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
 import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
 import { renameLegacyKeys } from './rules/renamed-keys.ts';
 import { downgradeExistingSecretErrors } from './rules/secret-detection.ts';
-import { declaredPasswordEnvName, deployUserOf, secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
+import {
+  declaredPasswordEnvName,
+  deployUserOf,
+  isPasswordByDefault,
+  secretConfLines,
+  secretEnvMapping,
+} from './rules/secret-variables.ts';
 import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
 import { parseSizeWithSourceSpan } from './rules/size.ts';
 import { suppressFollowOnSizingFindings } from './rules/topology.ts';
@@ -168,6 +174,7 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     accept_warnings: [...new Set(settings.accept_warnings.filter(name => name !== null))],
     user: deployUserOf(draft),
     password_env: declaredPasswordEnvName(draft),
+    password_by_default: isPasswordByDefault(draft),
     images: imagesOf(images, version, draft),
     registry_login: registryLoginOf(images.registry, images.login),
     hosts: draft.hosts.map((host, position) => hostOf(host, ports.be[position] ?? [], draft)),

@@ -196,6 +196,11 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly user?: string;
   /** Name of the environment variable with the user's password; null if root has none. */
   readonly password_env: string | null;
+  /**
+   * Set if cluster.yaml has neither `password` nor a deploy user. A new cluster then gets a password. A running cluster
+   * whose root has none keeps it that way until cluster.yaml decides, because a password would lock its clients out.
+   */
+  readonly password_by_default?: true;
   /** How many BEs of one location may be down together; absent if only the number of replicas decides. */
   readonly max_unavailable?: number;
   /** If false, a deploy stops rather than restart a node while StarRocks jobs are running. Absent otherwise. */

@@ -61,6 +61,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     ...(cluster.backup !== null && { backup: cluster.backup }),
     ...(cluster.user !== 'root' && { user: cluster.user }),
     password_env: cluster.password_env,
+    ...(cluster.password_by_default && { password_by_default: true as const }),
     allow_outage: cluster.allow_outage,
     ...(cluster.max_unavailable !== null && {
       max_unavailable: countOfBackends(cluster.max_unavailable, backends.length),

@@ -20,6 +20,7 @@ import {
 } from '../ports/connections.ts';
 import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from './escape.ts';
 import { mysqlCommand } from './mysql-command.ts';
+import { secretsText } from './readme-secrets.ts';
 import { beServiceName } from './service-folders.ts';
 
 /** Returns generated/README.md, which explains the cluster to a person. */
@@ -52,6 +53,10 @@ ${portsToOpen(cluster)}
 ## Monitoring
 
 ${monitoringText(cluster)}
+
+## Secrets
+
+${secretsText(cluster)}
 
 ## By hand
 
@@ -209,7 +214,7 @@ ${passwordText(cluster)}`;
 
 function passwordText({ user, password_env }: Cluster): string {
   if (password_env === null)
-    return 'root has no password: set one (`starrocks.password` in `cluster.yaml`) before anybody else can reach these ports.';
+    return 'root has no password, because `cluster.yaml` says `password: false`: anyone who reaches these ports can log in as root.';
   if (user === 'root')
     return `root's password is where the deploy takes it from: the variable ${markdownCodeSpan(password_env)}.`;
   return `Deploys log in as ${markdownCodeSpan(user)}, with the password in the variable ${markdownCodeSpan(password_env)}. On a new cluster, root has the same one until it is changed.`;
@@ -324,8 +329,8 @@ function byHandText({ hosts, master_host, password_env }: Cluster): string {
 \`docker compose up -d\` there, on the machines in any order.${
     password_env === null
       ? ''
-      : ` The scripts have no password: once root has one, a new
-node started by hand waits until a deploy registers it.`
+      : ` The scripts have no password. So a cluster that you start by hand
+has none for root until you set it, and from then on a new node waits until a deploy registers it.`
   }
 
 Never do by hand:

@@ -19,6 +19,8 @@ type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';
  */
 export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<ClusterJson, ClusterJsonKey> {
   readonly name: string;
+  /** True if cluster.yaml has neither `password` nor a deploy user. */
+  readonly password_by_default: boolean;
   /** The object storage of a shared-data cluster; null if BEs hold the data. */
   readonly shared_data: BucketSettings | null;
   /** Where and how often backups are made; null if there are none. */

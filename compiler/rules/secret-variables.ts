@@ -90,8 +90,12 @@ export const deployUserOf = ({ starrocks: { user } }: UnvalidatedCluster): strin
 export function declaredPasswordEnvName(draft: UnvalidatedCluster): string | null {
   const written = draft.password?.kind === 'scalar' ? draft.password.value : null;
   if (typeof written === 'string') return written;
-  return written === true || deployUserOf(draft) !== ROOT ? 'STARROCKS_PASSWORD' : null;
+  return written === false ? null : 'STARROCKS_PASSWORD';
 }
+
+/** Whether cluster.yaml leaves root's password to the default: it has neither `password` nor a deploy user. */
+export const isPasswordByDefault = (draft: UnvalidatedCluster): boolean =>
+  (draft.password?.kind !== 'scalar' || draft.password.value === null) && deployUserOf(draft) === ROOT;
 
 /** Returns the name of the container's environment variable for a secret: `SECRET_` and the key, for a conf key. */
 const variableOf = (name: string): string => (isEnvVariableName(name) ? name : `SECRET_${name.toUpperCase()}`);

@@ -32,6 +32,7 @@ fi
 mkdir -p "$state"
 chown "$uid:$gid" "$state"
 shopt -s nullglob
+[[ ! -e $state/first-image ]] || chown "$uid:$gid" "$state/first-image"
 for folder in "$state/udf" "$ROOT"/run/state-copy "$ROOT"/{fe,be}/{meta,plugins,log,spill,storage,storage-*}/; do
   [[ ! -d $folder ]] || own "${folder%/}"
 done

@@ -75,7 +75,7 @@ export function ordinaryClusterYaml(file: ClusterFile, stage: Stage): string {
     cluster: 'lab',
     starrocks: {
       version: stage.releases[file.release],
-      ...(hasPassword(file) && { password: true }),
+      password: hasPassword(file),
       ...(has('deploy user') && { user: 'deployer' }),
     },
     master_host: present.find(({ index }) => index === file.master)?.address,

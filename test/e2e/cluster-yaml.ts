@@ -19,8 +19,8 @@ export interface Machines {
 export interface ClusterOptions {
   /** The recommended release by default. */
   readonly version?: string;
-  /** Whether root has a password. */
-  readonly password?: boolean;
+  /** `default` writes no line. Absent means false, so that the clients of a story can log in without a password. */
+  readonly password?: boolean | 'default';
   /** The hosts that form the cluster, the founding FE first; all hosts by default. */
   readonly hosts?: readonly Named[];
   /** Further keys of one host's entry. */
@@ -44,7 +44,7 @@ export function clusterYaml(machines: Machines, options: ClusterOptions = {}): s
   const { version = RECOMMENDED_RELEASE, password = false } = options;
   return stringify({
     cluster: 'lab',
-    starrocks: { version, ...(password ? { password } : {}) },
+    starrocks: { version, ...(password !== 'default' && { password }) },
     master_host: hosts[0]?.address,
     default_replication_num: Math.min(3, hosts.length),
     hosts: hosts.map((host, index) => merge(host.entry, options.host?.(host, index) ?? {})),
@@ -62,7 +62,10 @@ export function clusterYaml(machines: Machines, options: ClusterOptions = {}): s
 /** Replaces the line `starrocks` in a text of `Sandbox.clusterYaml`. */
 export function withStarrocks(text: string, options: Pick<ClusterOptions, 'version' | 'password'>): string {
   const { version = RECOMMENDED_RELEASE, password = false } = options;
-  return text.replace(/^starrocks: .*$/m, `starrocks: { version: ${version}${password ? ', password: true' : ''} }`);
+  return text.replace(
+    /^starrocks: .*$/m,
+    `starrocks: { version: ${version}${password === 'default' ? '' : `, password: ${password}`} }`,
+  );
 }
 
 /** A key of `more` replaces that of `base`, but `ssh` and `be_conf` keep the lines of both. */

@@ -10,6 +10,7 @@ import { program } from '../program.ts';
 import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
+import { PASSWORD } from './manual-terminal.ts';
 import { storyRelease } from './played-releases.ts';
 import { allNodesRun } from './result-sentences.ts';
 
@@ -62,7 +63,6 @@ describeInLab('setting up a first cluster on real machines whose Docker is stopp
         "the machines' own fingerprints": 'yes',
         'SSH user [root]': users.sudo,
         'Folder for the data': '',
-        'Choose a password': 'n',
         'Write them?': '',
       },
       home,
@@ -76,7 +76,13 @@ describeInLab('setting up a first cluster on real machines whose Docker is stopp
     writeFileSync(join(folder, 'cluster.yaml'), document.toString());
     const deployed = await run(
       ['deploy'],
-      { 'Make these changes on 3 machines, as root?': 'y', 'with a first commit?': '', 'Do this?': 'y' },
+      {
+        'password of root': PASSWORD,
+        'Confirm the new password': PASSWORD,
+        'Make these changes on 3 machines, as root?': 'y',
+        'with a first commit?': '',
+        'Do this?': 'y',
+      },
       folder,
     );
     expect(deployed.code, deployed.text).toBe(0);
@@ -94,6 +100,9 @@ describeInLab('setting up a first cluster on real machines whose Docker is stopp
 
   epilogue(() => ({
     hosts: lab.hosts,
-    project: { folder: join(home, 'analytics'), env: { HOME: home, SSH_PRIVATE_KEY: lab.privateKey } },
+    project: {
+      folder: join(home, 'analytics'),
+      env: { HOME: home, SSH_PRIVATE_KEY: lab.privateKey, STARROCKS_PASSWORD: PASSWORD },
+    },
   }));
 });

@@ -132,7 +132,7 @@ describeInLab('a test lab of three hosts', () => {
     const [first, second, third] = lab.hosts.map(({ address, hostKey }) => ({ address, ssh: { host_key: hostKey } }));
     expect(cluster).toEqual({
       cluster: 'lab',
-      starrocks: { version: RECOMMENDED_RELEASE },
+      starrocks: { version: RECOMMENDED_RELEASE, password: false },
       master_host: first?.address,
       default_replication_num: 3,
       hosts: [first, second, { ...third, fe: 'none' }],

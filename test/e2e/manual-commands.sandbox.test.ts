@@ -268,5 +268,5 @@ it('a second cluster is deployed by its name, and restores the backup of the fir
   await paste(shBlock('several-clusters.md', 'status --cluster staging'), { key: staging.privateKey });
   const inStaging = { cwd: inRepository('clusters/staging'), key: staging.privateKey, exitCode: 2 };
   expect(await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'), inStaging)).toContain('got fewer replicas');
-  expect(await query(host.address, COUNT_ORDERS, { limitMs: 30_000 })).toEqual([{ found: '1' }]);
+  expect(await query(host.address, COUNT_ORDERS, { password: PASSWORD, limitMs: 30_000 })).toEqual([{ found: '1' }]);
 });

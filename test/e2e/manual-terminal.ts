@@ -12,7 +12,6 @@ export const BUCKET_KEYS = { access_key: 'of-a-test', secret_key: 'of-the-bucket
 
 const ANSWERS = {
   'own fingerprints': 'yes',
-  'Choose a password': 'n',
   'password of root': PASSWORD,
   'Confirm the new password': PASSWORD,
   'Make these changes': 'n',

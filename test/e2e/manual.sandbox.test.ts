@@ -122,7 +122,8 @@ describe('a cluster on one machine', () => {
   const growing = (): string => sectionOf('machines.md', 'From one machine to three');
   const safe = (): string => comparable(blockOf(growing(), 'text', -1));
   const status = async (): Promise<string> => comparable(await type('npm run status || :'));
-  const run = (statements: string) => type(`printf %s ${shellQuote(statements)} | npm run sql`);
+  const run = (statements: string) =>
+    type(`printf %s ${shellQuote(statements)} | STARROCKS_PASSWORD=${PASSWORD} npm run sql`);
 
   beforeAll(async () => {
     clusterName = 'dev';
@@ -158,10 +159,13 @@ describe('a cluster on one machine', () => {
   });
 });
 
-it('after `init --yes`, a deploy and `doctor` say that root has no password', async () => {
+it('after `init --yes`, a deploy needs a password, or a line that does without one', async () => {
   const init = inSandbox(shBlock('ssh.md', '--ssh-user ubuntu')).replace('ubuntu', 'root');
   await type(`${init.trim()} --ssh-port ${bastion().sshPort} --version 4.1.7 --yes`, { cwd: sandbox.folder });
   edit({ defaults: { resources: SMALL } });
+  expect(await type('npm run compile && npm run deploy </dev/null', { exitCode: 1 })).toContain('E_PASSWORD_MISSING');
+
+  edit({ starrocks: { password: false } });
   expect(await type('npm run deploy')).toContain('root has no password');
   expect(await type('npm run doctor | cat')).toMatch(/warn.*password of root/i);
 });

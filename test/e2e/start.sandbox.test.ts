@@ -134,8 +134,10 @@ describe('npm start', () => {
 
   it('-- --keep leaves the demo cluster running, its printed commands work, and Ctrl-C removes everything', async () => {
     const program = start('--', '--keep');
-    await program.says('-u root\n');
-    const client = await createConnection({ host: '127.0.0.31', port: 9030, user: 'root' });
+    await program.says('-u root -p');
+    const login = { host: '127.0.0.31', port: 9030, user: 'root' };
+    await expect(createConnection(login)).rejects.toThrow('Access denied');
+    const client = await createConnection({ ...login, password: /-u root -p(\w+)/.exec(program.said)?.[1] ?? '' });
     const [rows] = await client.query('SHOW FRONTENDS');
     await expect(client.query('SHOW DATABASES')).rejects.toThrow('this StarRocks is simulated');
     client.destroy();

@@ -80,7 +80,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   it("the old starrocks-ha release deploys a cluster from a repository that also has the user's own files", async () => {
     writeFileSync(join(folder, '.github/workflows/ci.yml'), 'name: ours\n');
     appendFileSync(join(folder, 'README.md'), '\n## Our on-call rota\n');
-    await declare({});
+    await declare({ password: 'default' });
     await succeeds('npm', 'run', '-s', 'deploy');
     await cluster.client();
     before = await cluster.containers();
@@ -102,7 +102,10 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     expect(readFileSync(join(folder, 'README.md'), 'utf8')).toContain('## Our on-call rota');
   });
 
-  it('the first deploy after the update restarts no node, and `plan` then finds nothing to do', async () => {
+  it("the first deploy after the update asks for a decision on root's password, and no deploy restarts a node", async () => {
+    const undecided = await run('npm', 'run', '-s', 'deploy');
+    expect(undecided).toEqual({ code: 2, said: expect.stringContaining('root has no password') });
+    await declare({ password: false });
     await succeeds('npm', 'run', '-s', 'deploy');
     expect(await cluster.containers()).toEqual(before);
     await succeeds('npm', 'run', '-s', 'plan');

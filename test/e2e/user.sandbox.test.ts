@@ -1,6 +1,9 @@
+import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { expect, it } from 'vitest';
+import { $ } from 'zx';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
+import { program } from '../program.ts';
 import { codesOf, problemsOf, QUERY_PORT, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
@@ -37,9 +40,32 @@ it('`password` changes the password of the deploy user and not that of root', as
   cluster.project.env = { STARROCKS_PASSWORD: FIRST, STARROCKS_PASSWORD_NEW: OF_USER };
   const report = await cluster.run('password');
   expect([report.outcome, titlesOf(report)]).toEqual(['changed', ["set starrocks_ha's password"]]);
-  await sql('root', FIRST, `SET PASSWORD = PASSWORD('${OF_ROOT}')`);
+  expect(report.todo).toMatch(/root still accepts the old password: .*--root/);
+  await sql('root', FIRST, 'SHOW FRONTENDS');
   cluster.project.env = { STARROCKS_PASSWORD: OF_USER };
   expect(titlesOf(await cluster.deploy())).toEqual([]);
+});
+
+it('`password --root` changes the password of root and not that of the deploy user', async () => {
+  const { project } = cluster;
+  const changeRoot = async (old: string) => {
+    const files = ['--generated', project.generated, '--cluster', join(project.folder, 'cluster.yaml')];
+    const env = { ...process.env, ...project.env, STARROCKS_ROOT_PASSWORD: old, STARROCKS_ROOT_PASSWORD_NEW: OF_ROOT };
+    const words = [...program(), 'password', '--root', '--yes', ...files, '--identity', project.keepKey()];
+    return $({ quiet: true, nothrow: true, env })`${process.execPath} ${words}`;
+  };
+
+  const refused = await changeRoot(OF_USER);
+  expect([refused.exitCode, refused.text()]).toEqual([
+    1,
+    expect.stringMatching(/E_PASSWORD_WRONG.*STARROCKS_ROOT_PASSWORD/s),
+  ]);
+
+  const changed = await changeRoot(FIRST);
+  expect(changed.exitCode, changed.text()).toBe(0);
+  await expect(sql('root', FIRST, 'SELECT 1')).rejects.toThrow('Access denied');
+  await sql('root', OF_ROOT, 'SELECT 1');
+  await sql('starrocks_ha', OF_USER, 'SELECT 1');
 });
 
 it('the deploy user restarts nodes and checks writes without the password of root', async () => {

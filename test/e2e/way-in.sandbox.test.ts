@@ -27,7 +27,6 @@ const ANSWERS = {
   'own fingerprints': 'yes',
   'SSH user [': '',
   'Folder for the data': '/data',
-  'Choose a password': 'n',
   'Make these changes': 'n',
   '[Y/n]': 'y',
   '[y/N]': 'y',

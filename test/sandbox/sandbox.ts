@@ -391,7 +391,7 @@ export class Sandbox {
       return `  - { address: ${address}, deploy_dir: ${deploy_dir}, ssh: { port: ${ssh.port}, host_key: "${ssh.host_key}" }${perHost(host, index)} }`;
     });
     return `cluster: sandbox
-starrocks: { version: ${this.#version} }
+starrocks: { version: ${this.#version}, password: false }
 master_host: ${named[0]?.address}
 defaults: { resources: { memory: 2G, fe_heap: 512M }${this.#ports()} }
 ${policy}hosts:

@@ -2,6 +2,7 @@
  * `npm start`: a cluster of three hosts on this machine, deployed by the real engine, then a fourth one.
  * `npm start -- --keep` leaves it up until Ctrl-C.
  */
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { styleText } from 'node:util';
@@ -17,6 +18,7 @@ import { createLiveProgressView, createLogProgressView, type ProgressView } from
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { runResultSentence } from '#deploy/report/verdict.ts';
 import { trackProgress } from '#deploy/run/waits/track-progress.ts';
+import { withStarrocks } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { freePlace, Sandbox } from './sandbox.ts';
 
@@ -26,6 +28,9 @@ const { stdout } = process;
 const colour = stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
 const write = (text: string) => void stdout.write(text);
 const heading = (text: string) => write(`\n${colour === 'always' ? styleText('bold', text) : text}\n`);
+
+/** Root's password, for as long as this sandbox lives. */
+const PASSWORD = randomBytes(8).toString('hex');
 
 const room = () => ({
   terminalWidth: stdout.isTTY ? stdout.columns || 80 : Number.POSITIVE_INFINITY,
@@ -74,20 +79,20 @@ async function deploy(project: Project): Promise<RunReport> {
 }
 
 async function play(sandbox: Sandbox, project: Project): Promise<void> {
+  const clusterYaml = () => withStarrocks(sandbox.clusterYaml(), { password: 'default' });
   heading('cluster.yaml: three machines');
   write(
-    sandbox
-      .clusterYaml()
+    clusterYaml()
       .replace(/, deploy_dir.*\}/g, ' }')
       .replace(/^defaults.*\n/m, ''),
   );
   heading('1. Deploy: compile, look, plan, bring up, verify');
-  project.compile(sandbox.clusterYaml());
+  project.compile(clusterYaml());
   await deploy(project);
   heading('2. One more machine: one more line in cluster.yaml');
   const added = await sandbox.addHost();
   write(`  - ${added.address}\n`);
-  project.compile(sandbox.clusterYaml());
+  project.compile(clusterYaml());
   const report = await deploy(project);
   heading('SHOW FRONTENDS');
   write(nodeTable('frontends', report.frontends, room()));
@@ -99,7 +104,7 @@ async function play(sandbox: Sandbox, project: Project): Promise<void> {
 function writeNpmScripts(project: Project): void {
   const clone = resolve(import.meta.dirname, '../..');
   const sources = ['compiler/run.mjs', '.github/actions/deploy/src/main.ts'].map(path => join(clone, path));
-  const call = `SSH_PRIVATE_KEY="$(cat ${shellLine([project.keepKey()])})" ${shellLine(['node', ...sources])}`;
+  const call = `STARROCKS_PASSWORD=${PASSWORD} SSH_PRIVATE_KEY="$(cat ${shellLine([project.keepKey()])})" ${shellLine(['node', ...sources])}`;
   const named = COMMANDS.filter(({ npmScriptDocs }) => npmScriptDocs !== undefined);
   const scripts = { ...Object.fromEntries(named.map(({ name }) => [name, `${call} ${name}`])), repair: call };
   writeFileSync(join(project.folder, 'package.json'), `${JSON.stringify({ private: true, scripts }, null, 2)}\n`);
@@ -117,7 +122,7 @@ Change cluster.yaml there, then:
   npm run deploy
 StarRocks is simulated: it answers SHOW FRONTENDS and SHOW BACKENDS, but runs
 no queries. A MySQL client reaches it with:
-  mysql -h ${host?.address} -P ${port} -u root
+  mysql -h ${host?.address} -P ${port} -u root -p${PASSWORD}
 `);
   await new Promise<void>(done => process.once('SIGINT', () => done()).once('SIGTERM', () => done()));
 }
@@ -136,6 +141,7 @@ async function main(): Promise<void> {
     ...place,
   });
   const project = new Project(sandbox.privateKey);
+  project.env = { STARROCKS_PASSWORD: PASSWORD };
   const end = () =>
     void sandbox
       .stop()

@@ -72,12 +72,12 @@ it("a bare Debian 13 becomes the README's first cluster", async () => {
     'own fingerprint': 'yes',
     'SSH user [root]': 'admin',
     'Folder for the data': '/data/starrocks',
-    'Choose a password': 'n',
     'Write them?': '',
   };
   await succeeds(['init', 'analytics'], answers, home);
   const document = parseDocument(readFileSync(join(folder, 'cluster.yaml'), 'utf8'));
   document.setIn(['starrocks', 'version'], VERSION);
+  document.setIn(['starrocks', 'password'], false);
   document.setIn(['defaults', 'resources', 'memory'], '4G');
   document.set('timeouts', { query: 120, ssh: 60 });
   writeFileSync(join(folder, 'cluster.yaml'), document.toString());

@@ -24,7 +24,7 @@ inputs:
     required: false
     default: ""
   starrocks-password:
-    description: StarRocks password, used only where cluster.yaml sets `starrocks.password` or `starrocks.user`; a deploy sets it where root has none
+    description: "StarRocks password, unless cluster.yaml says `password: false`; the first deploy gives it to root"
     required: false
     default: ""
   starrocks-password-new:

@@ -153,6 +153,11 @@ export function foundedBy(name: string, host: string, editLogPort: number, run_m
   return { ...state, frontends: state.frontends.map(fe => ({ ...fe, joined: true })) };
 }
 
+export const withRootHash = (state: ClusterState, password_hash: string): ClusterState => ({
+  ...state,
+  users: { ...state.users, root: { roles: [], default_roles: [], grants: [], ...state.users['root'], password_hash } },
+});
+
 export function addFrontend(
   state: ClusterState,
   name: string,

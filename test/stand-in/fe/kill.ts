@@ -4,8 +4,8 @@ import { SqlError } from './sql-error.ts';
 /** Ends what a connection waits for, by the number of the connection. */
 const waiting = new Map<number, AbortController>();
 
-/** The user of each connection of this FE, which alone knows them (ConnectScheduler). */
-export const connections = new Map<number, string>();
+/** The user and the client's `address:port` of each connection of this FE, which alone knows them (ConnectScheduler). */
+export const connections = new Map<number, { readonly user: string; readonly client: string }>();
 
 /** Waits in a query of this connection. Throws SqlError if somebody kills the query. */
 export async function waitIn(connection: number, ms: number): Promise<void> {

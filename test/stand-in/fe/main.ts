@@ -11,7 +11,7 @@ import { sleep } from '../process/pace.ts';
 import { buildName, readRelease } from '../process/release.ts';
 import { imageFolders, readsMetadataOf } from '../releases.ts';
 import { keepCheckpoints } from './checkpoint.ts';
-import { emptyState, foundedBy } from './cluster-state.ts';
+import { emptyState, foundedBy, withRootHash } from './cluster-state.ts';
 import { BadValue, FeConfig } from './fe-config.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import { keepHeartbeats } from './heartbeats.ts';
@@ -23,7 +23,14 @@ import { openMetaPort, openPorts } from './ports.ts';
 import { withOnlyFrontend } from './recovery.ts';
 import { replayFrom } from './replay.ts';
 import { type Address, type Identity, Replication } from './replication.ts';
-import { ensureHelper, StartFailure, type StartIdentity, StartRefusal, startIdentity } from './start-identity.ts';
+import {
+  ensureHelper,
+  IMAGE_WITHOUT_JOURNAL,
+  StartFailure,
+  type StartIdentity,
+  StartRefusal,
+  startIdentity,
+} from './start-identity.ts';
 
 /** Shorter than the 10 to 16 s of a real FE, but still long enough to matter. */
 const startMs = Number(process.env['STANDIN_START_MS'] ?? '1500');
@@ -172,6 +179,8 @@ async function main(): Promise<void> {
   const metaDir = conf.get('meta_dir') ?? `${home}/meta`;
   checkSpace(metaDir);
   const metadata = new Metadata(metaDir);
+  const hasOnlyImage = !metadata.hasJournal() && metadata.rootHashOfFirstImage() !== null;
+  if (hasOnlyImage && conf.get('start_with_incomplete_meta') !== 'true') fail(IMAGE_WITHOUT_JOURNAL);
   const hostType = hostTypeOf(conf, metadata);
   const { host, address } = hostType === 'FQDN' ? ownName(conf) : withAddress(conf);
   // BDB looks up the name of its own address: without an answer, the start hangs here.
@@ -200,7 +209,8 @@ async function join(
   const hasJournal = metadata.hasJournal();
   const journal = new Journal(metadata.bdb);
   if (start === 'founds') {
-    const state = foundedBy(me.name, me.host, me.edit_log_port, config.run_mode);
+    const founded = foundedBy(me.name, me.host, me.edit_log_port, config.run_mode);
+    const state = withRootHash(founded, metadata.rootHashOfFirstImage() ?? '');
     journal.append({ term: 0, index: 1, state, release });
   }
   if (config.isOn('bdbje_reset_election_group') && journal.entry !== null) {

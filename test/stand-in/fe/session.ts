@@ -185,8 +185,13 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
       };
     case 'showProcesslist':
       return {
-        columns: ['Id', 'User', 'Command'],
-        rows: [...connections].map(([id, user]) => [String(id), user, commandOf(id, session.connection)]),
+        columns: ['Id', 'User', 'Host', 'Command'],
+        rows: [...connections].map(([id, { user, client }]) => [
+          String(id),
+          user,
+          client,
+          commandOf(id, session.connection),
+        ]),
       };
     case 'killQuery':
       killQuery(statement.connection);

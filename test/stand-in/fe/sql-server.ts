@@ -79,6 +79,7 @@ async function serve(fe: FrontendProcess, socket: Socket, id: number, clients: C
   const user = await logIn(fe, stream, id, socket.localAddress ?? '');
   if (user === null) return stream.end();
   const client = `${socket.remoteAddress}:${socket.remotePort}`;
+  connections.set(id, { user, client });
   socket.once('close', () => connections.delete(id));
   const variables = { ...fe.replication.state?.variables };
   const session: Session = { fe, user, client, connection: id, time_zone: ownZone, variables };
@@ -132,7 +133,7 @@ async function logIn(fe: FrontendProcess, stream: PacketStream, id: number, aske
     known !== undefined &&
     (isTokenOf(known.password_hash, token, scramble) || !fe.config.isOn('enable_auth_check'))
   ) {
-    connections.set(id, user);
+    connections.set(id, { user, client: '' });
     stream.send(ok);
     return user;
   }

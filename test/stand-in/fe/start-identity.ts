@@ -78,6 +78,10 @@ async function identified(start: Start): Promise<StartIdentity> {
   return founded(metadata, self, log);
 }
 
+/** MetaHelper.checkMetaDir */
+export const IMAGE_WITHOUT_JOURNAL =
+  'image exists, but bdb dir is empty, set start_with_incomplete_meta to true if you want to forcefully recover from image data, this may end with stale meta data, so please be careful.';
+
 function initialised({ metadata, release, helpers, log }: Start, role: Role, version: Version): StartIdentity {
   if (helpers.length > 0) log('INFO', 'find ROLE and VERSION file in local, ignore helper nodes', PLACE);
   if (helpers.length > 1) {
@@ -86,9 +90,7 @@ function initialised({ metadata, release, helpers, log }: Start, role: Role, ver
     );
   }
   if (!metadata.hasJournal() && metadata.newestImage(imageFolders(release)) !== null) {
-    throw new StartFailure(
-      'image exists, but bdb dir is empty, set start_with_incomplete_meta to true if you want to forcefully recover from image data, this may end with stale meta data, so please be careful.',
-    );
+    throw new StartFailure(IMAGE_WITHOUT_JOURNAL);
   }
   return { role, version, start: 'initialised', helper: helpers[0] ?? null };
 }

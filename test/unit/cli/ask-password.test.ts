@@ -50,6 +50,16 @@ describe('a StarRocks password that is not set in the environment', () => {
     expect(terminal.said).toBe(QUESTION);
   });
 
+  it('is asked for under the default, unless root logs in without one', async () => {
+    project.compile(
+      'cluster: analytics\nstarrocks: { version: 4.1.8 }\nmaster_host: 192.0.2.1\nhosts: [192.0.2.1, 192.0.2.2, 192.0.2.3]\n',
+    );
+    expect([await askStarRocksPassword('deploy', options(), async () => 'right'), terminal.said]).toEqual([null, '']);
+
+    terminal.answers = ['a secret', 'a secret'];
+    expect(await askStarRocksPassword('deploy', options(), async () => 'unknown')).toBe('a secret');
+  });
+
   it('is not asked for by `password` if the cluster has no password yet', async () => {
     expect(await askStarRocksPassword('password', options(), async () => 'right')).toBeNull();
     expect(terminal.said).toBe('');
@@ -58,6 +68,6 @@ describe('a StarRocks password that is not set in the environment', () => {
 
 it('a new StarRocks password is asked for until it is typed twice alike', async () => {
   terminal.answers = ['one', 'two', 'three', 'three'];
-  expect(await askNewPassword(project.generated, undefined)).toBe('three');
+  expect(await askNewPassword({ generated: project.generated })).toBe('three');
   expect(terminal.said).toContain('New StarRocks password of root on analytics: ');
 });

@@ -467,6 +467,29 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         expect(c.starts).toEqual([founds]);
       });
 
+      it("lays the deploy's first image before it founds, also over that of a failed start", async () => {
+        c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
+        c.write('fe/meta/image/v2/image.0', 'of a failed start');
+        c.write('run/state/fe/first-image', `image.0 ${btoa('old format')}\nv2/image.0 ${btoa('new format')}\n`);
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.starts).toEqual([founds]);
+        expect([c.read('fe/meta/image/image.0'), c.read('fe/meta/image/v2/image.0')]).toEqual([
+          'old format',
+          'new format',
+        ]);
+        expect(c.read('fe/conf/fe.conf')).toContain('start_with_incomplete_meta = true');
+      });
+
+      it('removes the first image of a failed start if the deploy has left none', async () => {
+        c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
+        c.write('fe/meta/image/v2/image.0', 'of a failed start');
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect([c.starts, c.read('fe/meta/image/v2/image.0')]).toEqual([[founds], '']);
+        expect(c.read('fe/conf/fe.conf')).not.toContain('start_with_incomplete_meta');
+      });
+
       it.each(['run/state/fe/member', 'run/state-copy/member', 'run/state/fe/joining', 'run/state-copy/joining'])(
         'starts no new cluster if %s records an earlier membership or join',
         async file => {

@@ -342,7 +342,7 @@ connections:
       do: "Log in as root, or as a user with `cluster_admin` and `OPERATE ON SYSTEM`. Check that an FE leads."
     E_PASSWORD_MISSING:
       means: "StarRocks needs a password, and `cluster.yaml` or the environment has none."
-      do: "Set `starrocks.password` and `STARROCKS_PASSWORD`."
+      do: "Set `STARROCKS_PASSWORD`, and delete `password: false`."
     E_PASSWORD_WRONG:
       means: "StarRocks refuses the user or the password that this run was given."
       do: "Check the user. Put the current password into `STARROCKS_PASSWORD`, also on GitHub."

@@ -23,7 +23,6 @@ it('if the person writes nothing, `init` says so, and prints options that give t
   writeFileSync(join(home, 'shop/notes.txt'), '');
   const { code, text } = await type("starrocks-ha init shop --ssh-user ada --data '/srv/data'", {
     Addresses: '127.0.0.241-243',
-    'Choose a password': 'n',
     'Write them?': '',
   });
   expect([code, text]).toEqual([1, expect.stringContaining('Nothing was written.')]);
@@ -44,7 +43,6 @@ it("`init --cluster` tries the first cluster's SSH port, and says what follows f
       fingerprints: '',
       'SSH user': '',
       'Folder for the data': '',
-      'Choose a password': '',
       'Write this file?': '',
     });
     expect([code, text]).toEqual([0, expect.stringContaining('no host key is saved')]);

@@ -71,10 +71,10 @@ describe('generated/README.md', () => {
 
   it('says how to connect', () => {
     const text = section(renderReadme(cluster()), 'Connect');
-    expect(text).toContain('\n    mysql -h 192.168.1.10 -P 9030 -u root\n');
+    expect(text).toContain('\n    mysql -h 192.168.1.10 -P 9030 -u root -p\n');
     expect(text).toContain('\n    jdbc:mysql:loadbalance://192.168.1.10:9030,192.168.1.11:9030,192.168.1.12:9030/\n');
     expect(text).toContain('-T FILE http://192.168.1.10:8030/api/DATABASE/TABLE/_stream_load\n');
-    expect(section(renderReadme(cluster({ password_env: 'SR_PASSWORD' })), 'Connect')).toContain('-u root -p\n');
+    expect(section(renderReadme(cluster({ password_env: null })), 'Connect')).toContain('-P 9030 -u root\n');
   });
 
   it('lists ports that are set only in a conf file, such as arrow_flight_port', () => {

@@ -29,7 +29,13 @@ it.each([
   expect(review(base, head).headline).toContain(said);
 });
 
-it.each(['password: true', 'user: starrocks_ha'])('a review warns that no command logs in without `%s`', line => {
-  expect(review(withLogin(line), plain).dangers).toEqual([expect.stringContaining('E_PASSWORD_MISSING')]);
-  expect(review(plain, withLogin(line)).dangers.join()).not.toContain('E_PASSWORD_MISSING');
-});
+it.each(['password: true', 'user: starrocks_ha'])(
+  'a review warns that no command logs in if `password: false` replaces `%s`',
+  line => {
+    expect(review(withLogin(line), withLogin('password: false')).dangers).toEqual([
+      expect.stringContaining('E_PASSWORD_MISSING'),
+    ]);
+    expect(review(withLogin(line), plain).dangers).toEqual([]);
+    expect(review(withLogin('password: false'), withLogin(line)).dangers.join()).not.toContain('E_PASSWORD_MISSING');
+  },
+);

@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
-import { newPasswordEnvName } from '../features/password/change-password.ts';
+import { newPasswordEnvName, type PasswordOwner, withLoginOf } from '../features/password/change-password.ts';
 import { ROOT_USER } from '../planner/world/nodes/placement.ts';
 import { readDeclaredState } from '../remote/repository/declared-state.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
@@ -21,7 +21,12 @@ const TRIES = 3;
 /** The passwords typed so far, keyed by each cluster's generated/ folder, so that the user is asked only once. */
 const typedPasswords = new Map<string, string>();
 
-type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'> & { readonly cluster?: string };
+type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'> & {
+  readonly cluster?: string;
+  readonly root?: boolean;
+};
+
+export const passwordOwnerOf = ({ root }: Pick<Options, 'root'>): PasswordOwner => (root === true ? 'root' : 'deploys');
 
 /**
  * Prompts for the StarRocks password if its environment variable is empty, and tests each answer with a login.
@@ -36,8 +41,9 @@ export async function askStarRocksPassword(
   const typedEarlier = typedPasswords.get(options.generated);
   if (typedEarlier !== undefined || !canPromptUser()) return typedEarlier ?? null;
 
-  const { cluster } = (await readDeclaredState(options.cluster ?? null, options.generated)).desired;
-  const { user = ROOT_USER, password_env } = cluster;
+  const { desired } = await readDeclaredState(options.cluster ?? null, options.generated);
+  const cluster = withLoginOf(passwordOwnerOf(options), desired.cluster);
+  const { user = ROOT_USER, password_env, password_by_default } = cluster;
   if (password_env === null) return null;
 
   const variable = variableInUse(password_env, cluster, process.env);
@@ -45,7 +51,8 @@ export async function askStarRocksPassword(
 
   const testLogin = attempt ?? (password => checkPassword(password, cluster, options));
   // Do not ask if a login without a password works: the StarRocks user has none yet.
-  if (VERB_DESCRIPTIONS[mode].setsPassword && (await testLogin(null)) === 'right') return null;
+  const mayHaveNone = password_by_default === true || VERB_DESCRIPTIONS[mode].setsPassword === true;
+  if (mayHaveNone && (await testLogin(null)) === 'right') return null;
 
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
   for (let triesLeft = TRIES; triesLeft > 0; triesLeft -= 1) {
@@ -68,8 +75,11 @@ export async function askStarRocksPassword(
 }
 
 /** Asks twice for a new password. @returns null if the environment has it, or nobody answers */
-export async function askNewPassword(generated: string, name: string | undefined): Promise<string | null> {
-  const { cluster } = await readDesiredState(generated);
+export async function askNewPassword(
+  options: Pick<Options, 'generated' | 'root'> & { readonly newPasswordEnv?: string },
+): Promise<string | null> {
+  const { generated, newPasswordEnv: name } = options;
+  const cluster = withLoginOf(passwordOwnerOf(options), (await readDesiredState(generated)).cluster);
   const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) return null;
 

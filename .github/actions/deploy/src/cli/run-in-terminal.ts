@@ -13,7 +13,7 @@ import { encodeApproval } from '../run/inputs/approval.ts';
 import { requireReasonIfManualRun } from '../run/prepare-run.ts';
 import { trackProgress } from '../run/waits/track-progress.ts';
 import { askLine, askYesNo, canPromptUser, setProgressHiderForPrompts } from './ask.ts';
-import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
+import { askNewPassword, askStarRocksPassword, passwordOwnerOf } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';
 import type { CommandDefinition } from './command.ts';
 import { warnIfGitIsMissing } from './missing-git.ts';
@@ -169,6 +169,8 @@ export interface TerminalOptions {
   readonly yes?: boolean;
   /** Name of the environment variable with root's new password. */
   readonly newPasswordEnv?: string;
+  /** For `password`: change root's, although deploys log in as another user. */
+  readonly root?: boolean;
   /** For `restore`: the table or database to restore. `from` names the backup. */
   readonly what?: string;
   readonly from?: string;
@@ -244,8 +246,13 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
     task: options.task,
     prove: options.prove === true,
     getNewPassword: async () => {
-      const value = await askNewPassword(options.generated, options.newPasswordEnv);
-      return { envName: options.newPasswordEnv ?? null, value, isTyped: value !== null };
+      const value = await askNewPassword(options);
+      return {
+        envName: options.newPasswordEnv ?? null,
+        value,
+        isTyped: value !== null,
+        owner: passwordOwnerOf(options),
+      };
     },
   };
 }

@@ -5,17 +5,19 @@ import { findClusters, repositoryRootOf } from '#compiler/command/find-clusters.
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
-import { newPasswordEnvName } from '../features/password/change-password.ts';
+import { newPasswordEnvName, ROOT_PASSWORD_VARIABLE, withLoginOf } from '../features/password/change-password.ts';
 import { ownVariableName, secretVariablesOf, variableInUse } from '../remote/repository/secrets.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { wrapText } from '../report/terminal-text.ts';
 import { askYesNo } from './ask.ts';
+import { passwordOwnerOf } from './ask-password.ts';
 import { DEFAULT_PASSWORD_VARIABLE } from './cluster-access.ts';
 import { printNotice } from './output.ts';
 
 interface ClusterChoice {
   readonly generated: string;
   readonly newPasswordEnv?: string;
+  readonly root?: boolean;
 }
 
 interface SharedSecrets {
@@ -30,18 +32,23 @@ const readCompiled = (generated: string): ClusterJson | null =>
   readClusterJson(readTextIfExists(join(generated, 'cluster.json')) ?? '').cluster;
 
 /** Returns null in a repository with one cluster, and if every secret of this run is the cluster's own. */
-function findSharedSecrets(mode: Verb, { generated, newPasswordEnv }: ClusterChoice): SharedSecrets | null {
+function findSharedSecrets(mode: Verb, choice: ClusterChoice): SharedSecrets | null {
+  const { generated, newPasswordEnv } = choice;
   const otherClusters = findClusters(repositoryRootOf(generated)).filter(
     location => resolve(location.generatedFolder) !== resolve(generated),
   );
-  const cluster = otherClusters.length === 0 ? null : readCompiled(generated);
-  if (cluster === null) return null;
+  const compiled = otherClusters.length === 0 ? null : readCompiled(generated);
+  if (compiled === null) return null;
+  const cluster = withLoginOf(passwordOwnerOf(choice), compiled);
 
   const variablesOfOthers = otherClusters
     .flatMap(({ generatedFolder }) => readCompiled(generatedFolder) ?? [])
     .flatMap(secretVariablesOf);
   const sharedNames = new Set(
-    [DEFAULT_PASSWORD_VARIABLE, ...variablesOfOthers].flatMap(name => [name, newPasswordEnvName(name)]),
+    [DEFAULT_PASSWORD_VARIABLE, ROOT_PASSWORD_VARIABLE, ...variablesOfOthers].flatMap(name => [
+      name,
+      newPasswordEnvName(name),
+    ]),
   );
 
   const { password_env: currentPassword } = cluster;

@@ -6,7 +6,7 @@ import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { isMachineDown } from '../diagnose/assessment/machine-states.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
-import { isHealthTrouble } from '../planner/verify/deviation.ts';
+import { type Deviation, isHealthTrouble, needsDecision } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
 import { affectedHostsText, noteFromDeviation, splitNodeKey } from './note.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport } from './run-report.ts';
@@ -57,7 +57,8 @@ export function hasChanges(report: RunReport): boolean {
   if (outcome === 'changed' || wouldDeploySomeHostsOnly(report)) return true;
 
   const hasError = findings.some(({ severity }) => severity === 'error');
-  const hasOnlyPostponedChanges = waiting.length > 0 && steps.length === 0 && !hasError;
+  const hasOnlyPostponedChanges =
+    (waiting.length > 0 || findings.some(needsDecision)) && steps.length === 0 && !hasError;
   return outcome === 'differs' && !hasOnlyPostponedChanges;
 }
 
@@ -97,7 +98,8 @@ export function runHeadlines(report: RunReport): string[] {
     return [joinSentences(verdict, capitalize(nodeCountText(report)), waiting)];
   }
 
-  const result = `${outcomeSentence(report)}${isFailedOutcome(report.outcome) ? '' : healthSentences(report)}`;
+  const further = isFailedOutcome(report.outcome) ? '' : `${healthSentences(report)}${decisionSentence(report)}`;
+  const result = `${outcomeSentence(report)}${further}`;
   return verdict === '' ? [withCaveat(report, result)] : [verdict, result];
 }
 
@@ -140,6 +142,12 @@ function healthSentences({ findings }: RunReport): string {
 
   const unread = findings.some(({ health }) => health === 'unknown') ? ' Some health checks had no data.' : '';
   return `${sentence('fail', 'fail')}${sentence('warn', 'warn')}${unread}`;
+}
+
+/** Says that cluster.yaml has to decide something, with a space before the sentence; '' if it does not. */
+function decisionSentence({ findings }: RunReport): string {
+  const count = findings.filter(needsDecision).length;
+  return count === 0 ? '' : ` ${plural(count, 'open door needs', 'open doors need')} a decision in cluster.yaml.`;
 }
 
 function outcomeSentence(report: RunReport): string {
@@ -186,6 +194,9 @@ const failsOnlyByOutage = ({ mode, outcome, problems, findings, assessment }: Ru
 const sentenceAfterSteps = (report: RunReport): string =>
   hasBegunSteps(report) ? (VERB_DESCRIPTIONS[report.mode].sentenceAfterChange ?? '') : '';
 
+const firstFailingFinding = ({ findings }: Pick<RunReport, 'findings'>): Deviation | undefined =>
+  findings.find(({ severity }) => severity === 'error') ?? findings.find(isBackupDeviation);
+
 function differsSentence(report: RunReport): string {
   const { cluster, mode, headline, steps, waiting, assessment } = report;
   if (VERB_DESCRIPTIONS[mode].kind === 'observe')
@@ -197,6 +208,14 @@ function differsSentence(report: RunReport): string {
   const onlyEndsUnfinishedRun =
     headline === undefined && waiting === undefined && assessment?.unfinished[0] !== undefined;
   if (onlyEndsUnfinishedRun) return `${cluster}: a deploy has no step left, and only ends that run.`;
+
+  const onlyNeedsDecision =
+    headline === undefined &&
+    postponed === '' &&
+    firstFailingFinding(report) === undefined &&
+    report.problems.length + report.diagnoses.length === 0 &&
+    report.findings.some(needsDecision);
+  if (onlyNeedsDecision) return `${cluster}: a deploy has no step to take.`;
 
   const clause = headline ?? (postponed === '' ? firstReason(report) : 'nothing can be done now');
   return `${cluster}: ${clause.replace(/\.$/, '')}.${postponed}`;
@@ -384,7 +403,7 @@ function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): 
   const [diagnosis] = diagnoses;
   if (diagnosis !== undefined) return withPlace(diagnosis.node, causeText(diagnosis));
 
-  const finding = findings.find(({ severity }) => severity === 'error') ?? findings.find(isBackupDeviation);
+  const finding = firstFailingFinding({ findings });
   if (finding === undefined) return 'No reason was reported.';
 
   const note = noteFromDeviation(finding, 'The cluster');

@@ -4,6 +4,7 @@ import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { isWaitForWindow } from '../planner/plan/window-plan.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
+import { needsDecision } from '../planner/verify/deviation.ts';
 import { worsenedByAssessment } from './outcome-by-assessment.ts';
 import type { RunReport } from './run-report.ts';
 import { hasChanges } from './verdict.ts';
@@ -26,7 +27,7 @@ export function withoutChangesOnTime(report: RunReport): RunReport {
   const others = waiting.filter(change => !isWaitForWindow(change));
   const stillDiffers =
     others.length + steps.length + problems.length > 0 ||
-    findings.some(finding => finding.severity === 'error' || isBackupDeviation(finding));
+    findings.some(finding => finding.severity === 'error' || isBackupDeviation(finding) || needsDecision(finding));
   const outcome = stillDiffers ? report.outcome : worsenedByAssessment({ mode, outcome: 'converged', assessment });
   return { ...report, waiting: others, outcome };
 }

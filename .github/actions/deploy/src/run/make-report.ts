@@ -16,6 +16,7 @@ import { expectedSecondsIn, planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
 import { requestedStops } from '../planner/rules/nodes/repair.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
+import { needsDecision } from '../planner/verify/deviation.ts';
 import { monitoringTableRows, proxyTableRows } from '../planner/verify/service-deviations.ts';
 import {
   buildView,
@@ -285,6 +286,7 @@ function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
   }
 
   if (state.postponed.length > 0 || findings.some(isBackupDeviation)) return 'differs';
+  if (findings.some(needsDecision) && (options.mode === 'deploy' || verb.watchesDrift)) return 'differs';
   const isDraining = findings.some(finding => finding.kind === 'draining');
   if (hasChanged) return isDraining ? 'draining' : 'changed';
   if (hasStepsForThisRun) return 'differs';

@@ -25,6 +25,7 @@ import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
 import type { ProgressCallback } from './converge-types.ts';
 import { decodeApproval } from './inputs/approval.ts';
 import { selectHostsByAddress } from './inputs/chosen-hosts.ts';
+import { emptyPasswordVariableError } from './inputs/missing-password.ts';
 import { rejectInputsNotTaken } from './inputs/verb-inputs.ts';
 import type { RunOptions, WindowUse } from './run-state.ts';
 
@@ -194,7 +195,8 @@ function withTimeouts({ cluster, ...rest }: DesiredState, overrides: string): De
 
 /**
  * Returns the StarRocks password for this run. Returns null if cluster.yaml declares none, even if one is given,
- * because setting it would lock out everybody who logs in without a password.
+ * because setting it would lock out everybody who logs in without a password. Under the default, the variable may be
+ * empty: only the cluster can tell whether the run needs it.
  */
 function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvironment): string | null {
   // Commands that send no SQL pass '', because they need no password.
@@ -202,13 +204,8 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvi
 
   const variable = variableInUse(cluster.password_env, cluster, env);
   const value = secretWithoutTrailingNewline(given ?? env[variable]);
-  if (!value) {
-    throw new DeployError({
-      code: 'E_PASSWORD_MISSING',
-      message: `cluster.yaml reads the StarRocks password from ${variable}, but that variable is empty.`,
-      hint: `Set the environment variable ${variable}; in the workflow, give the Action the input starrocks-password from a secret.`,
-    });
-  }
+  if (!value && cluster.password_by_default) return null;
+  if (!value) throw emptyPasswordVariableError(variable);
   if (/[\r\n]/.test(value)) {
     throw new DeployError({
       code: 'E_INPUT',

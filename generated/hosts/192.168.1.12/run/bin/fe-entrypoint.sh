@@ -14,6 +14,7 @@ META=$ROOT/fe/meta
 STATE=$RUN/state/fe
 COPY=$RUN/state-copy
 STAMP=starrocks-ha.stamp
+FIRST_IMAGE=$STATE/first-image
 RECOVERY=$META/image/starrocks-ha.recovery
 # Seconds to wait for an FE before the container restarts, between two attempts, and between two log lines.
 WAIT_SECONDS=${FE_WAIT_SECONDS:-300}
@@ -136,11 +137,26 @@ metadata() {
   [[ -n $(find "$META/bdb" -maxdepth 1 -name '*.jdb' -size +0 -print -quit 2>/dev/null) ]] && bdb=yes
   if [[ $role == yes && $bdb == yes ]]; then
     echo whole
-  elif [[ -z $(find -H "$META" -mindepth 1 -type f -print -quit 2>/dev/null) ]]; then
+  elif [[ -z $(find -H "$META" -mindepth 1 -type f ! -name image.0 ! -name checksum.0 -print -quit 2>/dev/null) ]]; then
     echo empty
   else
     echo partial
   fi
+}
+
+# A deploy leaves a first image in state/, in which root has a password. The FE loads it before it opens a port. Each line
+# of that file has a path below image/, and the bytes in base64.
+lay_first_image() {
+  [[ -e $FIRST_IMAGE ]] || return 0
+  local path bytes
+  mkdir -p "$META/image/v2"
+  while read -r path bytes; do
+    base64 -d <<<"$bytes" >"$META/image/$path"
+    sync "$META/image/$path"
+  done <"$FIRST_IMAGE"
+  sync "$META/image/v2" "$META/image"
+  # Without this setting, an FE refuses an image that has no journal. The next start has fe.conf without it.
+  printf '\nstart_with_incomplete_meta = true\n' >>"$ROOT/fe/conf/fe.conf"
 }
 
 cluster_id() { sed -n 's/^clusterId=\([0-9-]*\).*/\1/p' "$META/image/VERSION" 2>/dev/null | head -n 1; }
@@ -331,6 +347,7 @@ watch_until_ready() {
   remember member "$id"$'\n'
   forget joining
   forget founding
+  rm -f "$FIRST_IMAGE"
   if rows=$(sql "$HOST_IP" 'SHOW FRONTENDS'); then
     remember peers "$(columns IP <<<"$rows" | grep -E "$address" | grep -vxF "$HOST_IP" | sort -u || true)"
   elif [[ $HOST_IP != "$MASTER_FE_HOST" && -n ${helpers:-} && -z $(peers) ]]; then
@@ -454,9 +471,12 @@ main() {
       ;;
   esac
   check_image
+  # A bootstrap that failed early may have left its first image.
+  rm -f "$META"/image/{image.0,v2/image.0,v2/checksum.0}
   if [[ $FE_INDEX == 0 ]] && ! remembers member && ! remembers joining && [[ -z $(peers) ]]; then
     say "founding the cluster ${CLUSTER:-}: the metadata is empty, and this machine has never met another FE"
     remember founding ''
+    lay_first_image
     note_meta_place
     start
   fi

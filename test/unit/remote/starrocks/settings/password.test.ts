@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { logInToFe, setPassword } from '#deploy/remote/starrocks/session/login.ts';
+import { bootstrapPasswordOf } from '#deploy/remote/starrocks/settings/first-image.ts';
 import { type FakeFe, fakeFe } from '../fake-fe.ts';
 
 let fe: FakeFe;
@@ -21,6 +22,14 @@ test('if root has no password yet, the login succeeds and reports the missing pa
   const { sql, root_lacks_password } = await logInToFe(access('wanted'));
   expect(root_lacks_password).toBe(true);
   sql.close();
+});
+
+test('after a killed bootstrap, only the same password logs in, and root still lacks it', async () => {
+  fe.password = bootstrapPasswordOf('wanted');
+  const { sql, ...told } = await logInToFe(access('wanted'));
+  sql.close();
+  expect(told).toEqual({ root_lacks_password: true, root_has_bootstrap_password: true, deploy_user_missing: false });
+  await expect(logInToFe(access('another'))).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_WRONG' } });
 });
 
 test('a missing root password is not reported if none is configured', async () => {

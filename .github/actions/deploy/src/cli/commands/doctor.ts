@@ -329,9 +329,11 @@ function checkPassword(cluster: ClusterJson): MachineCheck {
 
   const variable = variableInUse(cluster.password_env, cluster, process.env);
   const isSet = secretWithoutTrailingNewline(process.env[variable]) !== '';
+  // Under the default, a running cluster may have no password, and then works without the variable.
+  const levelIfUnset = cluster.password_by_default ? 'warn' : 'fail';
   return localCheck(
     `password of ${cluster.user ?? ROOT_USER}`,
-    isSet ? 'ok' : 'fail',
+    isSet ? 'ok' : levelIfUnset,
     `${variable} is ${isSet ? '' : 'not '}set`,
     { todo: 'A workflow reads the secret STARROCKS_PASSWORD.', command: `export ${variable}=…` },
   );

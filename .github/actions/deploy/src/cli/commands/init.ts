@@ -18,12 +18,7 @@ import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
-import {
-  type NewClusterSettings,
-  newClusterYaml,
-  userOwnedStarterFiles,
-  vsCodeFiles,
-} from '../../features/install/owner-files.ts';
+import { newClusterYaml, userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
 import { prettierIgnoreUpdates } from '../../features/install/prettier-ignore.ts';
 import {
   PROGRAM_PATH,
@@ -46,7 +41,7 @@ import {
   checkClusterNamesDistinct,
   repositoryClusters,
 } from '../../remote/repository/repository-clusters.ts';
-import { askYesNo, canPromptUser, confirmFileWrites } from '../ask.ts';
+import { canPromptUser, confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys } from '../host-keys.ts';
 import {
@@ -128,10 +123,7 @@ async function writeRepository(
   const existingYaml = readBytesIfExists(join(folder, CLUSTER));
   const hasOwnYaml = existingYaml !== null;
   const isEmpty = !existsSync(folder) || readdirSync(folder).every(isFileBrowserFile);
-  const clusterYaml =
-    answers === null
-      ? decodeText(existingYaml ?? Buffer.of())
-      : newClusterYaml(await offerPassword(answers.cluster, options));
+  const clusterYaml = answers === null ? decodeText(existingYaml ?? Buffer.of()) : newClusterYaml(answers.cluster);
   const installSource = await detectInstallSource();
 
   const files = repositoryFiles(compiledClusterName(clusterYaml), release, installSource);
@@ -198,15 +190,6 @@ function announceEditedIgnoreFiles(folder: string, ignoreFiles: TextsByPath): vo
         `${escapeControlCharacters(join(folder, path))} gets lines that keep prettier away from the new files.`,
       );
   }
-}
-
-/** Only a person gets the offer: the deploy of a script would fail without the variable that holds the password. */
-async function offerPassword(cluster: NewClusterSettings, { yes, dryRun }: InitOptions): Promise<NewClusterSettings> {
-  if (yes === true || dryRun === true || !canPromptUser()) return cluster;
-
-  printNotice('Without a password, anyone who reaches an FE can log in as root.');
-  const wantsPassword = await askYesNo('Choose a password for root at the first deploy?', 'yes');
-  return wantsPassword ? { ...cluster, password: true } : cluster;
 }
 
 function sizeText(bytes: number): string {
@@ -301,7 +284,7 @@ async function writeClusterFile(
   { cluster, hostKeys }: NewClusterAnswers,
   options: InitOptions,
 ): Promise<number> {
-  const text = withSchemaPathForClusterFolder(top, newClusterYaml(await offerPassword(cluster, options)));
+  const text = withSchemaPathForClusterFolder(top, newClusterYaml(cluster));
   checkClusterNamesDistinct([...repositoryClusters(top), { ...location, declaredName: declaredClusterName(text) }]);
   checkCompiles(location.clusterYamlPath, text);
 

@@ -68,9 +68,10 @@ async function askCluster(
   machines: ClusterMachines,
   worldOfMachines: World,
 ): Promise<{ readonly world: World; readonly whyNoSettings: string | null }> {
-  const { password_env } = options.desired.cluster;
+  const { password_env, password_by_default } = options.desired.cluster;
+  const lacksPassword = password_env !== null && !password_by_default && options.password === null;
   let world = worldOfMachines;
-  let failure = password_env !== null && options.password === null ? `${password_env} is not set` : null;
+  let failure = lacksPassword ? `${password_env} is not set` : null;
   const updateWorld = async (work: Promise<World>): Promise<void> => {
     try {
       world = await work;

@@ -18,8 +18,6 @@ export interface NewClusterSettings {
   /** By address, the SSH port of a machine that differs from the port in `ssh`. */
   readonly sshPorts?: Readonly<Record<string, number>>;
   readonly version: string;
-  /** The first deploy gives root a password. */
-  readonly password?: true;
   /** The SSH settings for all machines; absent for the default, which is root on port 22. */
   readonly ssh?: { readonly user?: string; readonly sudo?: true; readonly port?: number };
   /** The folder for StarRocks and its data, where it is not the default. */
@@ -36,7 +34,6 @@ export function newClusterYaml({
   sshAliases = {},
   sshPorts = {},
   version,
-  password,
   ssh,
   deploy_dir,
 }: NewClusterSettings): string {
@@ -46,7 +43,7 @@ export function newClusterYaml({
 
   const text = stringify({
     cluster: name,
-    starrocks: { version, ...(password && { password }) },
+    starrocks: { version, password: true },
     master_host: first,
     ...policy,
     ...(Object.keys(defaults).length > 0 && { defaults }),

@@ -266,10 +266,10 @@ interface DifferingSetting {
 
 /**
  * Matches the settings that are expected to differ between nodes, and so are not compared: addresses, ports, folders,
- * and values that an FE derives from its number of CPUs.
+ * values that an FE derives from its number of CPUs, and the setting with which the first FE loads its first image.
  */
 const PER_NODE_SETTING =
-  /_(dir|path|port)$|^(priority_networks|frontend_address|cluster_id|iceberg_worker_num_threads|query_deploy_threadpool_size|profile_process_blocking_queue_size)$/;
+  /_(dir|path|port)$|^(priority_networks|frontend_address|cluster_id|iceberg_worker_num_threads|query_deploy_threadpool_size|profile_process_blocking_queue_size|start_with_incomplete_meta)$/;
 
 /**
  * Returns the settings whose values differ between nodes, which should be of one kind and one release.

@@ -1,3 +1,4 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
@@ -41,17 +42,30 @@ export interface PasswordChangeRequest extends PasswordChange {
   readonly typed?: { readonly old: boolean; readonly new: boolean };
 }
 
+/** Holds root's password for `password --root`, because the variable of cluster.yaml holds the deploy user's. */
+export const ROOT_PASSWORD_VARIABLE = 'STARROCKS_ROOT_PASSWORD';
+
+/** Whose password a command needs: that of the user as which deploys log in, or root's. Without a deploy user, both are one. */
+export type PasswordOwner = 'deploys' | 'root';
+
+/** Returns the cluster as if cluster.yaml named the owner as its user, with the variable of the owner's password. */
+export function withLoginOf(owner: PasswordOwner, cluster: ClusterJson): ClusterJson {
+  const { user, ...asRoot } = cluster;
+  return owner === 'root' && user !== undefined ? { ...asRoot, password_env: ROOT_PASSWORD_VARIABLE } : cluster;
+}
+
 /**
- * Changes the password of the SQL user that this program logs in as, and verifies it by logging in at every FE. If the
+ * Changes the password of root or of the deploy user, and verifies it by logging in at every FE. If the
  * run is killed, the next one finishes the change.
  * @throws DeployError for a problem that a person must fix first
  */
 export async function changePassword(
   input: RunInput,
-  { envName, value, isTyped = false }: NewPassword,
+  { envName, value, isTyped = false, owner = 'deploys' }: NewPassword,
   { env, onProgress, signal }: Pick<RunOptions, 'onProgress' | 'signal'> & { readonly env: ProcessEnvironment },
 ): Promise<RunReport> {
-  const { cluster } = (await readDeclaredState(input.clusterFile, input.generatedFolder)).desired;
+  const { desired } = await readDeclaredState(input.clusterFile, input.generatedFolder);
+  const cluster = withLoginOf(owner, desired.cluster);
   const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) throw undeclaredPasswordError();
   checkVerbInputs(input);
@@ -61,13 +75,8 @@ export async function changePassword(
   const newPassword = readNewPassword(value ?? env[newVariable], newVariable);
 
   // Use an empty old password if none is given, because the user may have no password yet.
-  const hasOldPassword = secretWithoutTrailingNewline(input.starrocksPassword ?? env[oldVariable]) !== '';
-  const options = await prepareRun(
-    { ...input, starrocksPassword: hasOldPassword ? input.starrocksPassword : '' },
-    env,
-    onProgress,
-    signal,
-  );
+  const starrocksPassword = secretWithoutTrailingNewline(input.starrocksPassword ?? env[oldVariable]);
+  const options = await prepareRun({ ...input, starrocksPassword }, env, onProgress, signal);
 
   const secrets = [...options.secrets, newPassword];
   return runPasswordChange(
@@ -89,6 +98,8 @@ interface PasswordProgress {
   hosts: readonly HostReport[];
   readonly problems: Problem[];
   readonly notes: string[];
+  /** After a change of the deploy user's password: whether root accepts that user's old one. */
+  rootHasOldPassword?: boolean;
 }
 
 interface PasswordRun {
@@ -155,6 +166,8 @@ async function changeAndVerify(run: PasswordRun): Promise<void> {
   const fes = machines.liveCluster.frontends();
   const leader = await findLeader(fes, run);
 
+  if (leader.password === null && options.desired.cluster.password_by_default) throw undeclaredPasswordError();
+
   if (leader.password !== change.newPassword) {
     await checkPasswordPolicy(leader, run);
     const step = passwordStep(leader, change);
@@ -174,6 +187,11 @@ async function changeAndVerify(run: PasswordRun): Promise<void> {
   for (const { address, outcome, why } of progress.hosts) {
     if (outcome === 'failed') progress.problems.push(laggingFeProblem(address, run));
     if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(unaskedFeNote(address, why));
+  }
+
+  if (change.user !== ROOT_USER && change.oldPassword !== null) {
+    const ofRoot = await findWorkingPassword(leader.route, { ...login, user: ROOT_USER }, [change.oldPassword]);
+    progress.rootHasOldPassword = ofRoot !== 'another' && ofRoot.known && ofRoot.value === change.oldPassword;
   }
 
   showActivity(null);
@@ -303,7 +321,8 @@ function unreachedLoginResult(address: string, { options, machines }: PasswordRu
   return { outcome: 'not-reached', why: why ?? 'its machine was not reached' };
 }
 
-function buildPasswordReport({ options, machines, change, progress }: PasswordRun, started: Date): RunReport {
+function buildPasswordReport(run: PasswordRun, started: Date): RunReport {
+  const { options, machines, progress } = run;
   const { steps, hosts, problems, notes } = progress;
   const outcome = steps.outcome(problems, 'converged');
   const report = buildRunReport(options, machines, { ...newRunState(), started, problems, notes });
@@ -313,20 +332,28 @@ function buildPasswordReport({ options, machines, change, progress }: PasswordRu
     steps: steps.all,
     // If no FE was asked, keep the general host reports, which say why.
     hosts: hosts.length === 0 && problems.length > 0 ? report.hosts : hosts,
-    ...(outcome === 'changed' || outcome === 'converged' ? { todo: nextStepSentence(change) } : {}),
+    ...(outcome === 'changed' || outcome === 'converged'
+      ? { todo: `${nextStepSentence(run)}${rootSentence(run)}` }
+      : {}),
   };
 }
 
 /** The GitHub secret from which the workflows read the password, whichever environment variable cluster.yaml names. */
 const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
 
-function nextStepSentence({
-  oldPassword,
-  newPassword,
-  oldPasswordEnvName,
-  newPasswordEnvName,
-  typed,
-}: PasswordChangeRequest): string {
+/** Says what has become of root's password when the deploy user's has changed, with a space before the sentence. */
+function rootSentence({ change, progress }: PasswordRun): string {
+  if (change.user === ROOT_USER) return '';
+
+  const state = progress.rootHasOldPassword ? 'root still accepts the old password' : "root's password has not changed";
+  return ` ${state}: ${quoteCommand('password', '--root')} changes it.`;
+}
+
+function nextStepSentence({ options, change }: PasswordRun): string {
+  const { user, oldPassword, newPassword, oldPasswordEnvName, newPasswordEnvName, typed } = change;
+  const { user: deployUser = ROOT_USER } = options.desired.cluster;
+  if (user !== deployUser)
+    return `Keep it in your password manager. Deploys log in as ${deployUser}, and do not need it.`;
   if (typed?.old)
     return `If GitHub deploys this cluster, put the password into its secret ${GITHUB_SECRET_NAME}: until then, deploys there fail with E_PASSWORD_WRONG.`;
   if (oldPassword === newPassword) return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
@@ -359,12 +386,12 @@ const noLeaderError = (user: string, reasons: readonly string[]) =>
     hint: `Start the FEs that are down. ${quoteCommand('diagnose')} says why they are.`,
   });
 
-const laggingFeProblem = (address: string, { change, replayRetryPolicy }: PasswordRun): Problem => ({
+const laggingFeProblem = (address: string, run: PasswordRun): Problem => ({
   code: 'E_PASSWORD_WRONG',
   host: address,
   step: 'verify',
-  message: `The leader has the new password of ${change.user}, but this FE did not take it within ${replayRetryPolicy.limitMs / 1000} s.`,
-  hint: `It lags behind the leader: ${quoteCommand('diagnose')} says why. ${nextStepSentence(change)}`,
+  message: `The leader has the new password of ${run.change.user}, but this FE did not take it within ${run.replayRetryPolicy.limitMs / 1000} s.`,
+  hint: `It lags behind the leader: ${quoteCommand('diagnose')} says why. ${nextStepSentence(run)}`,
 });
 
 const unaskedFeNote = (address: string, why: string): string =>
@@ -384,6 +411,7 @@ export interface NewPassword {
   /** The password itself, from a prompt or an input of a workflow; null: read the variable. */
   readonly value: string | null;
   readonly isTyped?: boolean;
+  readonly owner?: PasswordOwner;
 }
 
 /** Returns the default environment variable for the new password. */

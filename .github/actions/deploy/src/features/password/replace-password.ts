@@ -46,8 +46,9 @@ async function logInWithAny(
 ): Promise<PasswordLogin | null> {
   for (const password of new Set(passwords)) {
     try {
-      const { sql, root_lacks_password, deploy_user_missing } = await logInToFe({ ...access, password });
-      if (!deploy_user_missing) return { sql, password: root_lacks_password ? null : password };
+      const { sql, deploy_user_missing, ...root } = await logInToFe({ ...access, password });
+      const hasNone = root.root_lacks_password && !root.root_has_bootstrap_password;
+      if (!deploy_user_missing) return { sql, password: hasNone ? null : password };
       sql.close();
     } catch (error) {
       if (!isPasswordError(error)) throw error;

@@ -140,6 +140,7 @@ const settingsOfCluster = ({
   accept_warnings,
   user,
   password_env,
+  password_by_default,
   registry_login: login,
   backup,
   timeouts,
@@ -151,11 +152,38 @@ const settingsOfCluster = ({
   skip_metadata_image: skip_metadata_image ? version : NONE,
   accept_warnings: accept_warnings?.join(', ') ?? NONE,
   'starrocks.user': user ?? ROOT_USER,
-  'starrocks.password': password_env ?? NONE,
+  'starrocks.password': password_by_default ? BY_DEFAULT : (password_env ?? NONE),
   ...(login !== undefined && { 'images.login': `${login.user} with ${login.password_env} at ${login.registry}` }),
   ...(backup !== undefined && { backup: destinationText(backup) }),
   ...Object.fromEntries(Object.entries(timeouts).map(([name, seconds]) => [`timeouts.${name}`, `${seconds} s`])),
 });
+
+/** Stands for a `starrocks.password` that cluster.yaml does not write. */
+const BY_DEFAULT = 'default';
+
+function passwordWarning({
+  oldValue,
+  newValue,
+}: {
+  readonly oldValue: string;
+  readonly newValue: string;
+}): string | null {
+  if (newValue === NONE) {
+    return oldValue === BY_DEFAULT
+      ? 'With `password: false`, anyone who reaches an FE can log in as root. If root has a password, a deploy does not remove it, and every command fails with E_PASSWORD_MISSING.'
+      : `A deploy never removes a password, so every command would fail with E_PASSWORD_MISSING. Keep \`password: true\`, or first run \`${REMOVE_ROOT_PASSWORD}\` as root.`;
+  }
+  if (oldValue === NONE && newValue === BY_DEFAULT)
+    return 'root has no password. No deploy sets one, and each ends with exit code 2, until cluster.yaml says `password: true` or `password: false` under `starrocks`.';
+  if (oldValue === NONE) return `The StarRocks password is taken from ${newValue}.`;
+
+  const [oldVariable, newVariable] = [oldValue, newValue].map(value =>
+    value === BY_DEFAULT ? 'STARROCKS_PASSWORD' : value,
+  );
+  return oldVariable === newVariable
+    ? null
+    : `The StarRocks password is taken from ${newVariable} instead of ${oldVariable}.`;
+}
 
 /** Says where backups go, and which variables hold the keys that are sent there. */
 function destinationText({ location, properties, secrets }: BucketSettings): string {
@@ -206,10 +234,7 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
     change.newValue === 'true'
       ? `disks_lost is set for ${hostsText(change)}: its BEs then start without the data of empty storage folders, even if no other BE has it.`
       : null,
-  'starrocks.password': ({ oldValue, newValue }) =>
-    newValue === NONE
-      ? `A deploy never removes a password, so every command would fail with E_PASSWORD_MISSING. Keep \`password: true\`, or first run \`${REMOVE_ROOT_PASSWORD}\` as root.`
-      : `The StarRocks password is taken from ${newValue}${oldValue === NONE ? '' : ` instead of ${oldValue}`}.`,
+  'starrocks.password': passwordWarning,
   'images.login': ({ oldValue, newValue }) =>
     newValue === NONE ? null : `The deploy logs in to a registry as ${newValue}; before: ${oldValue}.`,
   backup: ({ oldValue, newValue }) =>

@@ -39,7 +39,7 @@ export const machineStep = (
   outage: string | null = null,
 ): Step => ({ action, host, service: null, reason, operations, gates, outage });
 
-export const composeUpOperation = (node: ServiceOnHost): Operation => ({
+export const composeUpOperation = (node: ServiceOnHost): Extract<Operation, { readonly kind: 'activate' }> => ({
   kind: 'activate',
   host: node.host.address,
   service: node.service.name,

@@ -31,6 +31,7 @@ export type DeviationKind =
   | 'disks-lost-set'
   | 'health-unread'
   | SqlConfigDeviation['kind']
+  | 'password-undecided'
   | 'no-new-backup'
   | 'no-proven-backup';
 
@@ -56,6 +57,11 @@ export interface Deviation {
   readonly in_maintenance?: true;
   /** Set if an unfinished run has left this, and finishing or reverting that run ends it. */
   readonly leftover?: true;
+  /**
+   * Set if the cluster has an open door that no run closes, because that could lock clients out. `deploy` and `drift`
+   * end with `differs` until cluster.yaml decides. The hint has the lines for both choices.
+   */
+  readonly needs_decision?: true;
   /** Only for a finding of a health check. `found` is then a whole sentence. */
   readonly health?: HealthLevel;
 }
@@ -63,6 +69,8 @@ export interface Deviation {
 /** Whether a health check has warned or failed, other than for the maintenance that cluster.yaml asks for. */
 export const isHealthTrouble = ({ health, in_maintenance }: Deviation): boolean =>
   (health === 'warn' || health === 'fail') && in_maintenance !== true;
+
+export const needsDecision = ({ needs_decision }: Deviation): boolean => needs_decision === true;
 
 /** Whether the deviation only says that something could not be read, and so was not judged. */
 export const isUnreadFact = ({ kind }: Deviation): boolean => kind === 'health-unread' || kind === 'settings-unread';

@@ -2,6 +2,7 @@ import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/c
 import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
+import { isRootOpen } from './by-sql/root-password.ts';
 import { readOnlyView, whyAdoptedContainerMustGo } from './cluster-view.ts';
 import { type FeData, hasMetadataOfDroppedFe } from './disks/node-data.ts';
 import { withLoadsAfterWait } from './loads/load-record.ts';
@@ -273,7 +274,7 @@ function withSelfRegisteredNodes(
 ): World['cluster'] {
   if (!cluster.known) return cluster;
   const { value: rows } = cluster;
-  if (desired.password_env !== null && !rows.root_lacks_password) return cluster;
+  if (!isRootOpen(desired, rows)) return cluster;
 
   const hasFrontendRow = (address: string): boolean => rows.frontends.some(row => row.host === address);
   const hasBackendRow = (host: string, port: number): boolean =>

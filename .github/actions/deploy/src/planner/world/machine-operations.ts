@@ -119,6 +119,8 @@ export const machineOperations = {
       /** Digest of the container to replace, or null if there must be none. The host refuses any other container. */
       readonly expected_digest: string | null;
       readonly digest: string;
+      /** Set for the first FE of a new cluster. It gets a first image, in which root has a password. */
+      readonly bootstraps?: true;
     } & StopOptions
   >({
     nameInErrors: 'starting',

@@ -78,7 +78,7 @@ export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): str
   const { isPreview, appliesWholeClusterYaml, watchesDrift } = VERB_DESCRIPTIONS[run.mode];
 
   return [
-    ...(cluster.password_env === null ? [] : [cluster.password_env]),
+    ...(cluster.password_env === null || cluster.password_by_default ? [] : [cluster.password_env]),
     ...(requiredVariablesOf(run, cluster) ?? []),
     ...(isPreview || appliesWholeClusterYaml ? ofVolume : []),
     ...(watchesDrift ? ofBackup : []),
@@ -92,6 +92,7 @@ export function secretVariablesUsedBy(run: RunKind, cluster: ClusterJson): strin
 
   return [
     ...secretVariablesNeededBy(run, cluster),
+    ...(cluster.password_env !== null && cluster.password_by_default ? [cluster.password_env] : []),
     ...(isPreview || startsServices ? inConf : []),
     ...(watchesDrift ? ofVolume : []),
   ];

@@ -326,6 +326,7 @@ async function readClusterRows(
     backends,
     has_tablets,
     root_lacks_password,
+    ...(session.root_has_bootstrap_password && { root_has_bootstrap_password: true }),
     deploy_user_missing,
     ...(await readVolumeAndGlobalVariables(session, options)),
   };

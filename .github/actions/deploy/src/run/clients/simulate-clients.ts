@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeProblem, type Problem } from '../../base/error.ts';
 import type { WriteProbeRowCounts } from '../../planner/verify/interruption.ts';
+import { isRootPasswordUndecided } from '../../planner/world/by-sql/root-password.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import type { World } from '../../planner/world/world.ts';
 import { streamLoad } from '../../remote/starrocks/nodes/node-http.ts';
@@ -63,10 +64,11 @@ export function startSimulatedClients(
   if (leader === null || ['stop', 'recover'].includes(options.request.intent))
     return { fleet: machines, prepareBeforeSteps: async () => false };
 
+  const staysOpen = world.cluster.known && isRootPasswordUndecided(cluster, world.cluster.value);
   const access = {
     frontends: machines.liveCluster.frontends(),
     query_port: cluster.fe_ports.query_port,
-    ...sqlAccountOf(cluster, options.password),
+    ...sqlAccountOf(cluster, staysOpen ? null : options.password),
   };
   const probes = new ClientProbes({
     ...access,

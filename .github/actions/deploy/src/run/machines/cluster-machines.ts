@@ -43,6 +43,7 @@ import {
   isErrorOfStarRocks,
   isTransientFailure,
 } from '../../remote/starrocks/session/sql-failure.ts';
+import { firstImageText } from '../../remote/starrocks/settings/first-image.ts';
 import { type FleetOperations, FRESH_MS, type ObservationScope } from '../converge-types.ts';
 import { RecoveryObserver } from './recovery-observer.ts';
 
@@ -107,6 +108,7 @@ export class ClusterMachines implements FleetOperations {
       secrets,
       service_secrets,
       nodeSecrets: this.nodeSecrets,
+      firstImage: password === null ? undefined : firstImageText(password),
       counters: sshOptions.counters,
       signal: sshOptions.signal,
     });

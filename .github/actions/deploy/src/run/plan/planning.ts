@@ -18,6 +18,7 @@ import { isShallowClone } from '../../remote/repository/git-history.ts';
 import { assertSameRepoAndNewerCommit, describeUnmergedDeploy } from '../../remote/repository/provenance.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { outdatedApprovalProblem, unapprovedStepsProblem } from '../inputs/approval.ts';
+import { checkBootstrapHasPassword } from '../inputs/missing-password.ts';
 import { omitSideEffectsOfUnreachableHosts } from '../machines/unreached-problems.ts';
 import { hostsWithReplaceableMarker, hostsWrittenByPlan } from '../records/record-commit.ts';
 import type { RunOptions, RunState } from '../run-state.ts';
@@ -28,6 +29,7 @@ import type { RunOptions, RunState } from '../run-state.ts';
  */
 export async function checkLastDeployAndPlan(options: RunOptions, world: World): Promise<Plan> {
   const plan = makeLockablePlan(options.desired.cluster, world, options.request);
+  checkBootstrapHasPassword(options.desired.cluster, options.password, plan);
   await checkMarkers(options, world, plan);
   return plan;
 }

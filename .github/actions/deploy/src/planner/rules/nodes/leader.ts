@@ -97,7 +97,8 @@ export function bootstrapNewClusterRule(view: ClusterView): PlannerDecision | nu
     founder.state.data === 'joining' || (isRunningOrRestarting(founder) && isContainerUpToDate(founder));
   if (isUnderWay) return null;
 
-  const operations = [...objectStorageWriteTestOperations(view, founder), composeUpOperation(founder)];
+  const start = { ...composeUpOperation(founder), bootstraps: true } as const;
+  const operations = [...objectStorageWriteTestOperations(view, founder), start];
   const step = nodeStep(founder, 'found', 'no FE exists yet', operations, [gate]);
   return runStepsDecisionOrNull('bootstrap the cluster', [step]);
 }

@@ -12,6 +12,7 @@ import { confValueEqualsReportedValue } from '../settings/conf-values.ts';
 import { isHeldByOutdatedKeys } from '../settings/outdated-secrets.ts';
 import { type World, wantedLocationLabel } from '../world.ts';
 import type { SqlConfigDeviation, SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
+import { isRootPasswordUndecided } from './root-password.ts';
 import { liveSettingsReconciler } from './settings.ts';
 
 const ROOT_WITHOUT_PASSWORD: SqlConfigDeviation = {
@@ -21,6 +22,12 @@ const ROOT_WITHOUT_PASSWORD: SqlConfigDeviation = {
   hint: 'Deploy again: it sets the password while root has none.',
 };
 
+const ROOT_WITH_BOOTSTRAP_PASSWORD: SqlConfigDeviation = {
+  ...ROOT_WITHOUT_PASSWORD,
+  found: 'root still has the password of the bootstrap, which only deploys know',
+  hint: 'Deploy again: it sets the configured password.',
+};
+
 /** Sets the password of StarRocks' root user to the configured one, if root has no password yet. */
 const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassword' }> = {
   kind: 'setRootPassword',
@@ -28,22 +35,29 @@ const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassw
   nameInErrors: "setting root's password",
   headline: () => "sets root's password",
   differences({ rows, desired }) {
-    if (rows?.root_lacks_password !== true) return [];
+    if (rows?.root_lacks_password !== true || isRootPasswordUndecided(desired, rows)) return [];
     return [
       {
         waveTitle: rootPasswordReconciler.stepTitle,
         nodeOrHost: null,
         reason: 'cluster.yaml asks for one',
         statement: { kind: 'setRootPassword' },
-        ...(desired.password_env !== null && { deviationIfUnfixed: ROOT_WITHOUT_PASSWORD }),
+        ...(desired.password_env !== null && {
+          deviationIfUnfixed: rows.root_has_bootstrap_password ? ROOT_WITH_BOOTSTRAP_PASSWORD : ROOT_WITHOUT_PASSWORD,
+        }),
       },
     ];
   },
-  worldAfter: world => updateClusterRows(world, () => ({ root_lacks_password: false })),
-  founded: ({ password_env }) => ({ root_lacks_password: password_env !== null }),
-  reviewed: (world, base, head) =>
-    updateClusterRows(world, () => ({ root_lacks_password: base.password_env === null && head.password_env !== null })),
-  proofKey: (_, { root_lacks_password }) => String(root_lacks_password),
+  worldAfter: world =>
+    updateClusterRows(world, () => ({ root_lacks_password: false, root_has_bootstrap_password: false })),
+  founded: ({ password_env }) =>
+    password_env === null ? {} : { root_lacks_password: true, root_has_bootstrap_password: true },
+  reviewed(world, base, head) {
+    // Under the default, root may or may not have a password. A review names the step that may be needed.
+    const mayHaveNone = base.password_env === null || (base.password_by_default === true && !head.password_by_default);
+    return updateClusterRows(world, () => ({ root_lacks_password: mayHaveNone && head.password_env !== null }));
+  },
+  proofKey: (_, rows) => `${rows.root_lacks_password} ${rows.root_has_bootstrap_password === true}`,
 };
 
 /**

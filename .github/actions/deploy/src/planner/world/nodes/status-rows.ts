@@ -21,8 +21,12 @@ export interface ClusterStatusRows {
   readonly has_tablets: KnownOrUnknown<boolean>;
   /** Absent if no BE drains, or if this run does not report on drains. */
   readonly drains?: KnownOrUnknown<DrainFacts>;
-  /** Root still logs in without a password, although one is configured. */
+  /** Root has no password yet, or only the bootstrap password, although cluster.yaml does not say `password: false`. */
   readonly root_lacks_password: boolean;
+  /** Root has the password with which the first FE of a new cluster starts. */
+  readonly root_has_bootstrap_password?: boolean;
+  /** While root's password is undecided: addresses outside the cluster from which root was seen to be logged in. */
+  readonly root_clients?: readonly string[];
   /** StarRocks denies access to the user of cluster.yaml, and the run has logged in as root. */
   readonly deploy_user_missing?: boolean;
   /**

@@ -4,7 +4,7 @@
 # activate PATH... < secrets
 # Replaces the container that the plan saw, and no other. All checks come before the first change.
 do_activate() {
-  take_arguments service seen_digest new_digest upload marker mounts exit_seconds memory_nodes folders
+  take_arguments service seen_digest new_digest upload marker mounts exit_seconds memory_nodes folders first_image
   state=$(state_of "$service") || die "$state"
   old_digest=$(replaceable_digest "$service" "$state" "$seen_digest" "$new_digest") || die "$old_digest"
   dropped_storage=$(check_data_folders "$service" "$state" "$mounts") || die "$dropped_storage"
@@ -14,6 +14,7 @@ do_activate() {
   record_new_folders "$service" "$state" "$folders" || exit 1
   keep_secrets "$service"
   note_neighbours
+  keep_first_image "$first_image"
   keep_java_functions "$service" "$state"
   retire_storage_and_install "$service" "$state" "$dropped_storage" "$marker" "$upload" "$@" || exit 1
   # `restart` confines a container, and is no deploy of the commit that it runs with.
@@ -187,6 +188,15 @@ note_neighbours() (
 print_words() {
   [ -f "$2" ] && [ ! -L "$2" ] || return 0
   while read -r line || [ -n "$line" ]; do printf '%s %s\n' "$1" "$line"; done <"$2"
+}
+
+# keep_first_image TEXT: writes it where fe-entrypoint.sh reads it. `none` removes that of an earlier bootstrap.
+keep_first_image() {
+  case $1 in
+    '') ;;
+    none) rm -f "$dir/state/fe/first-image" ;;
+    *) make_parent "$dir/state/fe/first-image" && (umask 077 && write "$dir/state/fe/first-image" "$1" && sync "$dir/state/fe/first-image" "$dir/state/fe") ;;
+  esac || die "$dir/state/fe/first-image cannot be written"
 }
 
 # Deletes the secrets that no container reads at its start, neither an existing one nor one that Compose would make. They

@@ -258,11 +258,11 @@ remembers() {
   return 1
 }
 
-# filled FOLDER: succeeds if it holds a file, at any depth
+# filled FOLDER: succeeds if it holds a file, at any depth. The first image of fe-entrypoint.sh does not count.
 filled() {
   [ -d "$1" ] || return 1
   for file in "$1"/*; do [ ! -f "$file" ] || return 0; done
-  [ -n "$(find "$1" -mindepth 1 -type f -print -quit 2>/dev/null)" ]
+  [ -n "$(find "$1" -mindepth 1 -type f ! -name image.0 ! -name checksum.0 -print -quit 2>/dev/null)" ]
 }
 
 # journalled FOLDER: succeeds if it holds the BDB journal. With je.* files alone, StarRocks calls it empty and exits.
@@ -283,7 +283,7 @@ add_newest_image() {
   shift
   for image_number; do
     image_number=${image_number##*/image.}
-    case $image_number in *[!0-9]*) ;; *) [ "$highest" -ge "$image_number" ] || highest=$image_number ;; esac
+    case $image_number in 0 | *[!0-9]*) ;; *) [ "$highest" -ge "$image_number" ] || highest=$image_number ;; esac
   done
   [ "$highest" = -1 ] || fact_text="$fact_text$word $highest$line_end"
 }

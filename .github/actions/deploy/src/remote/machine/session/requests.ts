@@ -43,6 +43,8 @@ export interface SessionRequestContext {
   readonly service_secrets?: Readonly<Record<string, string>>;
   /** Without it, the nodes get `service_secrets` whatever they have had. */
   readonly nodeSecrets?: NodeSecrets;
+  /** The text of `firstImageText`, for a bootstrap; absent if root gets no password. */
+  readonly firstImage?: string | undefined;
 }
 
 /** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
@@ -104,6 +106,7 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     exit_seconds: gracefulExitSeconds(operation),
     memory_nodes: nodeServiceNamed(host, operation.service)?.memory_nodes ?? '',
     folders: filledFolderLines(host, operation.service).join('\n'),
+    first_image: operation.bootstraps ? (context.firstImage ?? 'none') : '',
     paths: installedPaths(host, operation.service),
   }),
   refresh: ({ only_paths }, host, context) => ({

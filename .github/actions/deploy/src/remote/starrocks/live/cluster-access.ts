@@ -27,7 +27,7 @@ type AccessOptions = FeQueryOptions & { readonly http_port: number };
 export class ClusterAccess {
   readonly desired: ClusterJson;
   readonly routes: ClusterRoutes;
-  readonly options: AccessOptions;
+  options: AccessOptions;
   readonly roster: FrontendRoster;
   readonly sessions = new KeptSessions();
 
@@ -36,6 +36,11 @@ export class ClusterAccess {
     this.routes = routes;
     this.options = { ...options, sessions: this.sessions };
     this.roster = new FrontendRoster(desired);
+  }
+
+  /** Logs in without a password from now on. */
+  forgetPassword(): void {
+    this.options = { ...this.options, password: null };
   }
 
   /** Returns the FEs of the roster whose machines were reached, in its order. */

@@ -2,14 +2,16 @@ import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
+import { isRootPasswordUndecided } from '../../../planner/world/by-sql/root-password.ts';
 import { allFrontends, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { withBackendAddressesFromConfig } from '../../../planner/world/nodes/renamed-members.ts';
 import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows.ts';
 import { runsReleaseAtLeast } from '../../../planner/world/operation.ts';
 import type { World } from '../../../planner/world/world.ts';
-import { type MachineRoute, observeCluster } from '../cluster-state.ts';
+import { type MachineRoute, observeCluster, queryFeOrNull } from '../cluster-state.ts';
 import { observeRunningJobs, type RunningJobs } from '../loads/running-jobs.ts';
 import { type BlacklistKind, observeBlacklist } from '../nodes/blacklist.ts';
+import { readClientsOfRoot } from '../nodes/user-connections.ts';
 import { FeChoice } from '../session/fe-choice.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
@@ -22,6 +24,7 @@ export class LiveMembers {
   readonly #addressByHostName = new Map<string, string | null>();
   /** An audit log may record each refused login, so a run tries root only until the first one. */
   #mayRootLackPassword = true;
+  #rootClients: readonly string[] | undefined;
 
   constructor(access: ClusterAccess) {
     this.#access = access;
@@ -34,24 +37,51 @@ export class LiveMembers {
     const mayAnswer = ({ address }: MachineRoute) => this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
     const routes = new FeChoice(() => this.#access.frontends().filter(mayAnswer), lastFe).inOrder();
 
-    const rows = await observeCluster(routes, {
-      ...this.#access.options,
-      variableNames: variablesToRead(this.#access.desired, before),
+    const { desired, options } = this.#access;
+    const observed = await observeCluster(routes, {
+      ...options,
+      variableNames: variablesToRead(desired, before),
       triesRoot: this.#mayRootLackPassword,
     });
-    if (!rows.known) return rows;
+    if (!observed.known) return observed;
 
-    this.#mayRootLackPassword = rows.value.root_lacks_password;
-    this.#access.roster.noteMembers(rows.value);
-    if (rows.value.leader === null) return rows;
+    // Under the default, a run may have no password. If it gets in, root has none either.
+    const needsNoPassword = desired.password_by_default === true && options.password === null;
+    const rows = { ...observed.value, ...(needsNoPassword && { root_lacks_password: true }) };
+    // An FE would refuse the run's password over HTTP, and log each refused login.
+    const isUndecided = isRootPasswordUndecided(desired, rows);
+    if (isUndecided) this.#access.forgetPassword();
 
-    this.#leadersDuringRun.add(rows.value.leader);
+    this.#mayRootLackPassword = rows.root_lacks_password;
+    this.#access.roster.noteMembers(rows);
+    if (rows.leader === null) return knownValue(rows);
+
+    this.#leadersDuringRun.add(rows.leader);
     const completed = {
-      ...rows.value,
+      ...rows,
       leaders_during_run: [...this.#leadersDuringRun],
-      ...(await this.#resolveHostNames(rows.value)),
+      ...(await this.#resolveHostNames(rows)),
+      ...(isUndecided && { root_clients: await this.#readRootClients(routes, rows) }),
     };
     return knownValue(withBackendAddressesFromConfig(completed, this.#access.desired.hosts));
+  }
+
+  /**
+   * Asks once in a run, and not while an FE is dead, because SHOW PROCESSLIST would wait for it. Logins from the cluster's
+   * machines are left out: they include this run's own.
+   */
+  async #readRootClients(
+    routes: readonly MachineRoute[],
+    { frontends }: ClusterStatusRows,
+  ): Promise<readonly string[]> {
+    if (this.#rootClients !== undefined || !frontends.every(({ alive }) => alive)) return this.#rootClients ?? [];
+
+    const { desired, options } = this.#access;
+    const answers = await Promise.all(routes.map(route => queryFeOrNull(route, options, readClientsOfRoot)));
+    const isOutside = (client: string): boolean =>
+      client !== '127.0.0.1' && desired.hosts.every(({ address }) => address !== client);
+    this.#rootClients = [...new Set(answers.flatMap(clients => clients ?? []))].filter(isOutside).sort();
+    return this.#rootClients;
   }
 
   /**

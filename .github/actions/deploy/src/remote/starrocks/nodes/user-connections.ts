@@ -1,6 +1,7 @@
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { UserConnections } from '#compiler/health/health-check.ts';
 import { groupBy } from '../../../base/group-by.ts';
+import { ROOT_USER } from '../../../planner/world/nodes/placement.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { sqlLiteral } from '../session/quoting.ts';
 import { errorMessageWithoutPeriod, isErrorOfStarRocks } from '../session/sql-failure.ts';
@@ -21,6 +22,12 @@ export async function readUserConnections(sql: SqlConnection, feName: string): P
   for (const [user, connections] of busiest.slice(0, MAX_USERS))
     users.push({ user, open: connections.length, limit: await readLimit(sql, user) });
   return users;
+}
+
+/** Returns the addresses from which root is logged in at this FE. Newer releases list those of all FEs. */
+export async function readClientsOfRoot(sql: SqlConnection): Promise<string[]> {
+  const rows = await sql.query('SHOW PROCESSLIST');
+  return rows.filter(row => row['User'] === ROOT_USER).flatMap(row => row['Host']?.replace(/^\[|\]?:\d+$/g, '') || []);
 }
 
 /** StarRocks refuses this for a user of an external directory, and to a login without the privilege GRANT. */

@@ -5,6 +5,7 @@ import { passwordHash } from '../../../base/safe-text/password-hash.ts';
 import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../../../planner/world/nodes/placement.ts';
 import { isPortClosed } from '../../ssh/tcp.ts';
 import type { VolumeSettings } from '../object-storage/storage-volume.ts';
+import { bootstrapPasswordOf } from '../settings/first-image.ts';
 import { connectSql, type SqlConnection } from './client.ts';
 import { type SessionSettings, withOwnVariables } from './session-variables.ts';
 import { SqlFailure } from './sql-failure.ts';
@@ -34,8 +35,10 @@ export interface FeConnectionSettings extends SqlAccount, SessionSettings {
 
 export interface FeLoginResult {
   readonly sql: SqlConnection;
-  /** True if this run has a password, but root could log in without one. */
+  /** True if this run has a password, but root could log in without one, or with the bootstrap password. */
   readonly root_lacks_password: boolean;
+  /** Set if root still has the bootstrap password (first-image.ts). */
+  readonly root_has_bootstrap_password?: true;
   /** True if StarRocks denies access to the user, and root has logged in instead. */
   readonly deploy_user_missing: boolean;
 }
@@ -51,8 +54,8 @@ export async function logInToFe(access: FeConnectionSettings): Promise<FeLoginRe
 }
 
 /**
- * Logs in as the user with this run's password. A new cluster has only root, without a password, so root is tried too:
- * with the same password, then with none. The connection still has the cluster's global variables.
+ * Logs in as the user with this run's password. A new cluster has only root, so root is tried too: with the same
+ * password, with none, and with the bootstrap password. The connection still has the cluster's global variables.
  * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING, or a SqlFailure that is not about the password
  */
 export async function authenticateAtFe(access: FeConnectionSettings): Promise<FeLoginResult> {
@@ -68,8 +71,11 @@ export async function authenticateAtFe(access: FeConnectionSettings): Promise<Fe
   if (asRoot !== null) return { sql: asRoot, root_lacks_password: false, deploy_user_missing };
 
   const withoutPassword = await tryLogin(access, { user: ROOT_USER, password: null });
-  if (withoutPassword === null) throw passwordWrongError(user);
-  return { sql: withoutPassword, root_lacks_password: true, deploy_user_missing };
+  if (withoutPassword !== null) return { sql: withoutPassword, root_lacks_password: true, deploy_user_missing };
+
+  const sql = await tryLogin(access, { user: ROOT_USER, password: bootstrapPasswordOf(password) });
+  if (sql === null) throw passwordWrongError(user);
+  return { sql, root_lacks_password: true, root_has_bootstrap_password: true, deploy_user_missing };
 }
 
 /**
@@ -139,7 +145,7 @@ const passwordMissingError = (user: string) =>
   new DeployError({
     code: 'E_PASSWORD_MISSING',
     message: `The StarRocks user ${user} has a password, but this run was given none.`,
-    hint: `Set starrocks.password in cluster.yaml, and give the run that environment variable or secret.${
+    hint: `Put it into STARROCKS_PASSWORD, or into the variable that starrocks.password names. Delete \`password: false\` if cluster.yaml says so.${
       user === ROOT_USER ? ` If root should have no password, run \`${REMOVE_ROOT_PASSWORD}\` as root.` : ''
     }`,
   });
