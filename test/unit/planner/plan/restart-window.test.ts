@@ -4,6 +4,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
 import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
+import { RunTracker } from '#deploy/planner/plan/run-tracker.ts';
 import {
   isWaitForWindow,
   planInOpenWindow,
@@ -13,12 +14,13 @@ import {
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { restartWindowNotice } from '#deploy/planner/review/window-notice.ts';
 import { withoutDeviationsThatWaitForWindow } from '#deploy/planner/verify/deviation.ts';
-import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { heldBalanceDeviations, verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { allBackends, allFrontends, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { isServing } from '#deploy/planner/world/nodes/node-state.ts';
 import { releaseAt } from '#deploy/planner/world/releases/running-release.ts';
 import { failuresAmongPostponedChanges, stepTitle, stoppedNodes } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { withOpenRuns } from '#deploy/run/records/open-run-recorder.ts';
 import { recipe } from '../../../worlds/recipe.ts';
 import { triple } from '../../../worlds/triple.ts';
 import {
@@ -65,6 +67,22 @@ function halfway(desired: ClusterJson, nodeCount: number): World {
   ];
   if (wave === undefined) throw new Error('the rollout is shorter');
   return wave.worldBefore;
+}
+
+/** Adds the record that the upgrade to `NEWER` has written at its start. */
+function withUnfinishedUpgrade(world: World): World {
+  const desired = three({}, NEWER);
+  const before = becomes(desired, three());
+  const origin = {
+    mode: 'deploy',
+    run: 'ada@laptop',
+    actor: 'ada',
+    commit: '',
+    started: '2027-01-05T02:00:00Z',
+  } as const;
+  const steps = stepsOf(makePlan(desired, before, everything));
+  const tracker = new RunTracker({ desired, request: everything, world: before, steps, origin });
+  return withOpenRuns(world, tracker.begin(origin.started));
 }
 
 describe('while the window is closed', () => {
@@ -150,11 +168,34 @@ describe('while the window is closed', () => {
     const afterLastNode =
       waves[waves.findLastIndex(({ steps }) => steps.some(({ action }) => action === 'upgrade')) + 1];
     if (afterLastNode === undefined) throw new Error('no wave follows the last node');
-    const world = stopped(afterLastNode.worldBefore, '10.0.0.1', 'starrocks-fe');
+    const world = stopped(withUnfinishedUpgrade(afterLastNode.worldBefore), '10.0.0.1', 'starrocks-fe');
 
     const { does, waiting } = atNoon(three(), world);
 
     expect([does.filter(title => title.startsWith('downgrade')).length, waiting]).toEqual([6, []]);
+  });
+
+  it.each([
+    ['all nodes work', (world: World) => world],
+    ['a BE is down', (world: World) => stopped(world, '10.0.0.3', 'starrocks-be')],
+  ])('an upgrade that was cancelled before its first node waits, and balancing comes back, if %s', (_, trouble) => {
+    const desired = three({}, NEWER);
+    const world = trouble(withUnfinishedUpgrade(halfway(desired, 0)));
+    expect(heldBalanceDeviations(desired, world)).toHaveLength(1);
+
+    const { does, waiting } = atNoon(desired, world);
+
+    expect([does.filter(title => title.startsWith('upgrade')), waiting.length]).toEqual([[], 6]);
+    expect(heldBalanceDeviations(desired, makePlan(desired, world, closed).worldAfter)).toEqual([]);
+  });
+
+  it('the rollback of an upgrade waits if all nodes work with the new release, although its run was killed', () => {
+    const { waves } = makePlan(three({}, NEWER), becomes(three({}, NEWER), three()), everything);
+    const restoring = waves.find(({ steps }) => steps.some(({ action }) => action === 'resume'));
+    if (restoring === undefined) throw new Error('no wave restores the balancing');
+
+    const { does } = atNoon(three(), withUnfinishedUpgrade(restoring.worldBefore));
+    expect(does.filter(title => title.startsWith('downgrade'))).toEqual([]);
   });
 
   it('the rollback of a finished upgrade waits', () => {

@@ -14,6 +14,7 @@ import { memoize } from '../../world/memoize.ts';
 import { isDownOrDead } from '../../world/nodes/node-state.ts';
 import { stopProblem } from '../../world/refusal.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
+import { newestOpenRuns } from '../../world/runs/succession.ts';
 import { postponeChanges, type Rule } from '../rule.ts';
 
 /*
@@ -23,16 +24,34 @@ import { postponeChanges, type Rule } from '../rule.ts';
 
 const isWindowClosed = ({ request, rows }: ClusterView): boolean => request.isWindowClosed === true && rows !== null;
 
-/** A release change saves the balancing settings before its first node, and deletes them after its last one works. */
-const hasReleaseChangeBegun = memoize(({ desired, frontends, backends }: ClusterView): boolean => {
-  if (frontends.some(({ machine }) => machine?.fe.state.settings_before_upgrade != null)) return true;
+/** A release change has begun when a node has run the other release, and lasts until its last node works. */
+const hasReleaseChangeBegun = memoize((view: ClusterView): boolean => {
+  const { desired, frontends, backends } = view;
 
   // A new container has its release at once, although StarRocks shows the old one until the next heartbeat.
-  const releases = [...frontends, ...backends].flatMap(node =>
-    node.container?.image === node.service.image ? desired.version : (releaseAt(node) ?? []),
+  const releases = new Set(
+    [...frontends, ...backends].flatMap(node =>
+      node.container?.image === node.service.image ? desired.version : (releaseAt(node) ?? []),
+    ),
   );
-  return new Set(releases).size > 1;
+  if (releases.size > 1) return true;
+
+  // The balancing settings are saved before the first node, so they alone prove nothing.
+  const areSettingsSaved = frontends.some(({ machine }) => machine?.fe.state.settings_before_upgrade != null);
+  return areSettingsSaved && (releases.has(desired.version) || hasLastNodeFailed(view, releases));
 });
+
+/** Whether an unfinished run has given all containers their release, and a node does not work with it. */
+function hasLastNodeFailed(
+  { desired, world, frontends, backends }: ClusterView,
+  releases: ReadonlySet<string>,
+): boolean {
+  const runs = newestOpenRuns(desired.cluster, world.hosts)?.runs ?? [];
+  const isGoalReached = runs.some(
+    ({ goal }) => goal !== undefined && goal.kind !== 'bootstrap' && releases.has(goal.release),
+  );
+  return isGoalReached && [...frontends, ...backends].some(isDownOrDead);
+}
 
 /** Like `mustReleaseChangeWait`, but also true of a cluster that must first get a leader back. */
 export const willReleaseChangeWait = (view: ClusterView): boolean =>
