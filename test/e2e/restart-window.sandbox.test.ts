@@ -10,7 +10,7 @@ import { encodeApproval } from '#deploy/run/inputs/approval.ts';
 import { findScheduledWork } from '#deploy/run/windows/scheduled-deploy.ts';
 import * as windowClock from '#deploy/run/windows/window-clock.ts';
 import { manualPage, shBlock } from '../check/examples.ts';
-import { codesOf, laterOf, problemsOf } from './cluster.ts';
+import { becomes, codesOf, laterOf, problemsOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
 import { typeInTerminal } from './manual-terminal.ts';
@@ -132,6 +132,52 @@ it('a `stop` ends the approval, so that the night does not start the node again'
 
   vi.restoreAllMocks();
   await cluster.run('start', node);
+});
+
+/** Returns the arguments with which a run cancels itself when it reports this activity. */
+function cancelledAt(activityPattern: RegExp): [ProgressCallback, AbortSignal] {
+  const controller = new AbortController();
+  return [({ activity }) => void (activityPattern.test(activity ?? '') && controller.abort()), controller.signal];
+}
+
+async function cancelScheduledDeploy(activityPattern: RegExp): Promise<void> {
+  const work = await findScheduledWork(project.input('deploy'), {});
+  if (work.kind === 'idle') throw new Error(work.message);
+
+  const input = { ...work.input, windowUse: 'only-waiting' } as const;
+  expect(codesOf(await project.run('deploy', input, ...cancelledAt(activityPattern)))).toContain('E_CANCELLED');
+}
+
+it('a scheduled run that is cancelled before its first change is not tried again', async () => {
+  declare('cancelled');
+  await cluster.deploy();
+
+  setClock(opensAtMs);
+  await cancelScheduledDeploy(/^prepare /);
+  expect(await scheduledRun()).toContain('no approved step waits');
+
+  vi.restoreAllMocks();
+  expect((await cluster.run('status')).dangers.join()).toContain('until a deploy has approved them');
+});
+
+it("a rollout that is cancelled at its first node waits for a person's deploy, and then ends in the window", async () => {
+  await cluster.deploy();
+  setClock(opensAtMs);
+  const begunEarlier = await findScheduledWork(project.input('deploy'), {});
+  if (begunEarlier.kind === 'idle') throw new Error(begunEarlier.message);
+
+  await cancelScheduledDeploy(/leader shows/);
+  expect(await scheduledRun()).toMatch(/stopped at node 1 of 3\. No scheduled run changes a node until a person/);
+
+  const second = () => project.run('deploy', { ...begunEarlier.input, windowUse: 'only-waiting' });
+  await becomes(async () => codesOf(await second()), ['E_NOT_APPROVED']);
+
+  vi.restoreAllMocks();
+  expect((await cluster.run('status')).dangers.join()).toContain('No scheduled run changes a node');
+  expect(laterOf(await cluster.deploy())).toHaveLength(2);
+
+  setClock(opensAtMs);
+  expect(restartCount(await scheduledDeploy())).toBe(2);
 });
 
 it('a freeze ends the approval, also for a clone that has not seen the freeze', async () => {

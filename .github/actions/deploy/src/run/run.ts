@@ -78,7 +78,12 @@ import { fallbackReportForKilledRun, recordRun } from './records/audit-records.t
 import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './records/open-run-recorder.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { withWindowDecided } from './windows/window-clock.ts';
-import { checkWaitingStepsAreApproved, settleRestartWindow, withApprovalForWindow } from './windows/window-steps.ts';
+import {
+  checkScheduleIsNotHeld,
+  checkWaitingStepsAreApproved,
+  settleRestartWindow,
+  withApprovalForWindow,
+} from './windows/window-steps.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (
@@ -235,7 +240,8 @@ async function change(run: Run, observed: World): Promise<void> {
     }
   } else {
     if (resumesLoads(options.request.intent)) run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
-    if (takesOverStoppedRun(options, world)) await closeRunsWithoutWorkLeft(run, world, plan);
+    const isByPerson = options.windowUse !== 'only-waiting';
+    if (isByPerson && takesOverStoppedRun(options, world)) await closeRunsWithoutWorkLeft(run, world, plan);
   }
 
   reportLoads(run);
@@ -343,6 +349,9 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
   const world = compareConfWhenAdopting(options, await lockAndObserve(options, machines, before, firstPlan));
   updateRunState(state, { worldBefore: world, world });
+  const hold = await checkScheduleIsNotHeld({ options, machines, state });
+  if (hold !== null) return [hold];
+
   const plan = await checkLastDeployAndPlan(options, world);
   updateRunState(state, { plan, postponed: plan.postponed });
   if (plan.problems.length > 0) return plan.problems;

@@ -52,7 +52,7 @@ export const openRunsOf = ({ desired, world: { hosts } }: Machines): readonly Op
   newestOpenRuns(desired.cluster, hosts)?.runs.filter(run => !isOvertakenByOlderVersion(run, hosts)) ?? [];
 
 /** Returns the unfinished runs, newest first. Of several attempts at the same work, only the last one counts. */
-export const unfinishedRunsOf = memoize((view: ClusterView): readonly UnfinishedRun[] => {
+export const unfinishedRunsOf = memoize((view: Machines): readonly UnfinishedRun[] => {
   const runs = openRunsOf(view);
   return runs.filter(run => lastAttempt(view, run) === run).map(run => describeRun(view, run));
 });
@@ -80,7 +80,7 @@ export function isRunAlive({ desired, world }: Machines, { run, started, updated
   return has_ended !== true && heldCount > 0 && heldCount >= freeCount;
 }
 
-function describeRun(view: ClusterView, record: OpenRun): UnfinishedRun {
+function describeRun(view: Machines, record: OpenRun): UnfinishedRun {
   const { mode, run, actor, commit, started, position = null } = record;
   const isAlive = isRunAlive(view, record);
   const recordedProgress = isAlive ? `is ${progressText(record, 'running')}` : progressText(record, 'stopped');

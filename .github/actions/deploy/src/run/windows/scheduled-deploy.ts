@@ -1,4 +1,5 @@
 /** A scheduled run is an ordinary deploy, which is held to the approval that an earlier deploy has left for it. */
+
 import { presentOpening } from '../../base/window-times.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDeclaredState } from '../../remote/repository/declared-state.ts';
@@ -6,6 +7,7 @@ import { personOfRun } from '../../report/audit-record.ts';
 import { encodeApproval } from '../inputs/approval.ts';
 import { clusterMachinesForHosts } from '../machines/cluster-machines.ts';
 import { prepareRunWithoutSql, type RunInput } from '../prepare-run.ts';
+import { runThatHoldsSchedule, SCHEDULE_IS_HELD } from './held-schedule.ts';
 import { type ApprovalRecord, frontendHostsOf, isForThisCheckout, readApprovalRecord } from './window-record.ts';
 
 export type ScheduledWork =
@@ -24,11 +26,14 @@ export async function findScheduledWork(input: RunInput, env: ProcessEnvironment
   const options = await prepareRunWithoutSql({ ...input, mode: 'status' }, env);
   const machines = clusterMachinesForHosts(frontendHostsOf(options), options);
   try {
-    await machines.observeMachines();
+    const hosts = await machines.observeMachines();
     const record = await readApprovalRecord(options, machines);
     if (record === null) return idle('no approved step waits for the restart window.');
     if (!(await isForThisCheckout(options, record)))
       return idle('the waiting steps were approved for another commit. This commit needs a deploy of its own.');
+
+    const unfinished = runThatHoldsSchedule(options.desired.cluster, { hosts });
+    if (unfinished !== undefined) return idle(`${unfinished.statement} ${SCHEDULE_IS_HELD} ${unfinished.hint}`);
 
     const encodedApproval = encodeApproval(record.waiting_steps.approval);
     return { kind: 'deploy', input: { encodedApproval, reason: reasonOf(record) } };

@@ -1,8 +1,9 @@
 /** Names the steps that a run leaves for the restart window, says when they are due, and keeps their approval. */
+
 import { FREEZE } from '#compiler/contract/restart-window.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, DEPLOY, way, worded } from '#compiler/health/way-out.ts';
-import { DeployError, type Problem } from '../../base/error.ts';
+import { DeployError, nullOnDeployError, type Problem } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import {
   localTimeText,
@@ -27,10 +28,12 @@ import type { World } from '../../planner/world/world.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import { isUnreachedHostProblem } from '../../report/verdict.ts';
 import type { WindowWait } from '../../report/window-waits.ts';
+import { CANCELLATION_DEADLINES_MS, GracePeriod } from '../cancellation.ts';
 import { unapprovedStepsProblem } from '../inputs/approval.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import { approvableSecrets, checkSecretsAreApproved, compareSecrets } from '../plan/secret-changes.ts';
 import { type RunOptions, type RunSecrets, type RunState, updateRunState } from '../run-state.ts';
+import { runThatHoldsSchedule, SCHEDULE_IS_HELD } from './held-schedule.ts';
 import { windowOfRun } from './window-clock.ts';
 import { isForThisCheckout, readApprovalRecord, waitingStepsIn, writeWindowRecord } from './window-record.ts';
 
@@ -52,7 +55,8 @@ interface Rest {
 /** Call this at the end of a run. It does nothing without `restart_window`. @throws DeployError */
 export async function settleRestartWindow(run: Run): Promise<void> {
   const { options, state } = run;
-  if (options.desired.cluster.restart_window === undefined || options.signal.aborted) return;
+  if (options.desired.cluster.restart_window === undefined) return;
+  if (options.signal.aborted) return endApprovalAfterCancel(run);
 
   await endObsoleteApproval(run);
   if (options.request.intent !== 'converge' || state.explicitOutcome !== null) return;
@@ -62,7 +66,48 @@ export async function settleRestartWindow(run: Run): Promise<void> {
   if (rest.steps.length === 0) return showRest(run, rest, []);
   if (rest.window === FREEZE) return showRest(run, rest, frozenChanges(rest));
 
-  return VERB_DESCRIPTIONS[options.mode].watchesDrift ? showWhetherOnTime(run, rest) : scheduleRest(run, rest);
+  if (VERB_DESCRIPTIONS[options.mode].watchesDrift) return showWhetherOnTime(run, rest);
+  if (VERB_DESCRIPTIONS[options.mode].kind === 'observe') await warnIfScheduleIsHeld(run);
+  return scheduleRest(run, rest);
+}
+
+/** Call this under the locks. A person may have cancelled a run, or stopped a node, since the scheduled run has begun. */
+export async function checkScheduleIsNotHeld({ options, machines, state }: Run): Promise<Problem | null> {
+  if (options.windowUse !== 'only-waiting' || state.world === null) return null;
+
+  const unfinished = runThatHoldsSchedule(options.desired.cluster, state.world);
+  if (unfinished !== undefined)
+    return planProblem('E_NOT_APPROVED', null, `${unfinished.statement} ${SCHEDULE_IS_HELD}`, unfinished);
+
+  if ((await readApprovalRecord(options, machines)) !== null) return null;
+  return planProblem('E_NOT_APPROVED', null, 'Another run has just ended the approval of the waiting steps.', APPROVE);
+}
+
+const APPROVE = way`${DEPLOY}, so that the scheduled run does it in the next restart window.`;
+const NEEDS_NEW_DEPLOY = 'The steps that waited for the restart window now need a new deploy.';
+
+const isScheduleHeld = ({ options, state: { world } }: Run): boolean =>
+  world !== null && runThatHoldsSchedule(options.desired.cluster, world) !== undefined;
+
+async function warnIfScheduleIsHeld(run: Run): Promise<void> {
+  const { options, machines, state } = run;
+  if (isScheduleHeld(run)) return updateRunState(state, { notes: [SCHEDULE_IS_HELD] });
+
+  const lacksApproval = await nullOnDeployError(readApprovalRecord(options, machines).then(record => record === null));
+  if (lacksApproval === true)
+    updateRunState(state, { notes: ['No scheduled run takes the waiting steps until a deploy has approved them.'] });
+}
+
+/** A run that is cancelled before its first change leaves no open run, which would hold the schedule. */
+async function endApprovalAfterCancel(run: Run): Promise<void> {
+  const { options, machines, state } = run;
+  const isChange = VERB_DESCRIPTIONS[options.mode].kind === 'change' && !options.dryRun;
+  if (!isChange || state.world === null || isScheduleHeld(run)) return;
+
+  // A cancelled run can still write a record, but cannot read whether an approval is in force.
+  const writing = writeWindowRecord(options, machines, null);
+  await GracePeriod.of(options.signal).within(CANCELLATION_DEADLINES_MS.record, writing);
+  if (options.windowUse === 'only-waiting') updateRunState(state, { notes: [NEEDS_NEW_DEPLOY] });
 }
 
 /** Call this before the first step. Returns the refusal of a deploy that would leave unapproved steps for the window. */
@@ -145,10 +190,8 @@ async function showWhetherOnTime(run: Run, rest: Rest): Promise<void> {
   const { options, machines } = run;
   const record = await readApprovalRecord(options, machines);
 
-  if (record === null || !(await isForThisCheckout(options, record))) {
-    const advice = way`${DEPLOY}, so that the scheduled run does it in the next restart window.`;
-    return showRest(run, rest, changesOf(rest, 'E_NOT_APPROVED', 'has no approval for the restart window', advice));
-  }
+  if (record === null || isScheduleHeld(run) || !(await isForThisCheckout(options, record)))
+    return showRest(run, rest, changesOf(rest, 'E_NOT_APPROVED', 'has no approval for the restart window', APPROVE));
 
   const { opens, closes } = record.waiting_steps;
   if (Date.now() < Date.parse(closes)) return showRest(run, rest, dueChanges(options, rest, Date.parse(opens)));
@@ -215,7 +258,7 @@ async function saveApproval({ options, machines, state }: Run, approval: Approva
  */
 async function endObsoleteApproval({ options, machines, state }: Run): Promise<void> {
   const hasBegun = state.records.some(({ outcome }) => outcome !== 'not-begun');
-  const isStop = options.mode === 'stop' && hasBegun;
+  const isStop = options.mode === 'stop' && !options.dryRun && (hasBegun || state.plan?.problems.length === 0);
   const isDeploy = isRealDeploy(options) && state.plan !== null && state.explicitOutcome === null;
   const isFreeze = isDeploy && options.desired.cluster.restart_window === FREEZE && !hasFailed(state);
 
@@ -231,5 +274,5 @@ async function endObsoleteApproval({ options, machines, state }: Run): Promise<v
   if (record === null || (!endsAnyApproval && (await isForThisCheckout(options, record)))) return;
 
   await writeWindowRecord(options, machines, null);
-  if (isStop) updateRunState(state, { notes: ['The steps that waited for the restart window now need a new deploy.'] });
+  if (isStop) updateRunState(state, { notes: [NEEDS_NEW_DEPLOY] });
 }
