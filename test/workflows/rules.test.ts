@@ -318,6 +318,7 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
     '      - id: deploy\n',
     '      - id: deploy\n        continue-on-error: true\n',
   ],
+  ['no work blocked by an upload', 'repair.yml', 'continue-on-error: true', 'continue-on-error: false'],
   ['the keys of the bucket for whoever asks it', 'drift.yml', 'secrets.BACKUP_SECRET_KEY', 'secrets.BACKUP_KEY'],
   ['a schedule off the full hour', 'drift.yml', "'17 ", "'0 "],
   ['a schedule in a file of its own', 'drift.yml', '  workflow_dispatch:\n', '  workflow_dispatch:\n  push:\n'],

@@ -551,9 +551,26 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       })
       .map(([name]) => name),
 
-  // The next jobs would start after a failure that is ignored.
+  // The next jobs would start after a failure that is ignored. Only the upload of an artifact may fail.
   'no failure overlooked': ({ workflows }) =>
-    workflows.filter(({ whole }) => JSON.stringify(whole).includes('"continue-on-error"')).map(({ file }) => file),
+    workflows
+      .filter(({ whole, jobs }) => {
+        const uploads = Object.values(jobs).flatMap(({ steps = [] }) => steps.filter(using('actions/upload-artifact')));
+        const excused = uploads.filter(step => step['continue-on-error'] !== undefined);
+        return JSON.stringify(whole).split('"continue-on-error"').length - 1 > excused.length;
+      })
+      .map(({ file }) => file),
+
+  // An upload fails while the account's storage is full, and GitHub would skip the repair that follows its plan.
+  'no work blocked by an upload': ({ workflows }) =>
+    workflows
+      .filter(({ file }) => file !== 'nightly.yml')
+      .filter(({ jobs }) =>
+        Object.values(jobs)
+          .flatMap(({ steps = [] }) => steps.filter(using('actions/upload-artifact')))
+          .some(step => step['continue-on-error'] !== true),
+      )
+      .map(({ file }) => file),
 
   // Most schedules in the world start at minute 0, and GitHub drops some of them.
   'a schedule off the full hour': ({ workflows }) =>

@@ -10,6 +10,7 @@ export interface Step {
   readonly uses?: string;
   readonly run?: string;
   readonly if?: string;
+  readonly 'continue-on-error'?: unknown;
   readonly with?: Yaml;
   readonly env?: Yaml;
 }
