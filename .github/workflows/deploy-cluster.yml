@@ -98,6 +98,7 @@ jobs:
           starrocks-password: ${{ secrets.STARROCKS_PASSWORD }}
       - if: always() && steps.deploy.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: deploy-${{ inputs.cluster && format('{0}-', inputs.cluster) }}${{ github.run_attempt }}
           path: ${{ steps.deploy.outputs.report }}

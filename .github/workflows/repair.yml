@@ -98,6 +98,7 @@ jobs:
           RESTORE_REGION: ${{ vars.RESTORE_REGION }}
       - if: always() && steps.plan.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: ${{ inputs.verb }}${{ steps.plan.outputs.needs-approval == 'true' && '-plan' || '' }}-${{ github.run_attempt }}
           path: ${{ steps.plan.outputs.report }}
@@ -163,6 +164,7 @@ jobs:
           RESTORE_REGION: ${{ vars.RESTORE_REGION }}
       - if: always() && steps.repair.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: ${{ inputs.verb }}-${{ github.run_attempt }}
           path: ${{ steps.repair.outputs.report }}

@@ -69,6 +69,7 @@ jobs:
         run: echo 'The summary has the steps that are missing.'
       - if: always() && steps.window.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: window-${{ matrix.cluster && format('{0}-', matrix.cluster) }}${{ github.run_attempt }}
           path: ${{ steps.window.outputs.report }}
