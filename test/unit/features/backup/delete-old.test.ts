@@ -18,12 +18,24 @@ const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
 
 describe('backup retention', () => {
   const days = (all: readonly Backup[], keep: number) =>
-    backupsBeyondRetention(all, keep).map(({ name }) => Number(name.slice(6, 8)));
+    backupsBeyondRetention(all, { keep, every: '1d' }).map(({ name }) => Number(name.slice(6, 8)));
   const missing = [{ what: 'hr', why: 'no healthy replica' }];
 
   it('deletes only the oldest backups beyond the number that cluster.yaml keeps', () => {
     expect(days([backup(4), backup(3), backup(2), backup(1)], 2)).toEqual([2, 1]);
     expect(days([backup(4), backup(3)], 2)).toEqual([]);
+  });
+
+  it('keeps the last backup of a dropped database, however many backups follow', () => {
+    const databases = { ...backup(1).databases, hr: { snapshot: 'hr', timestamp: '1', as_of: '', tables: ['staff'] } };
+    const all = [backup(5), backup(4), backup(3), backup(2, { databases }), backup(1, { databases })];
+    expect(days(all, 2)).toEqual([3, 1]);
+  });
+
+  it('lets many backups of one day push out no more than one backup does', () => {
+    const ofOneDay = [12, 11, 10].map(hour => backup(4, { name: `20260104T${hour}0000Z` }));
+    expect(days([...ofOneDay, backup(3), backup(2), backup(1)], 3)).toEqual([1]);
+    expect(days([backup(6), backup(5), ...ofOneDay], 2)).toEqual([4, 4, 4]);
   });
 
   it('keeps the newest backup that passed a test restore', () => {

@@ -21,12 +21,12 @@ import { snapshotStartTime } from './starrocks/snapshot-job.ts';
  * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
  */
 export async function checkAndPruneBackups(run: BackupOrRestoreRun, checkedName: string | null): Promise<void> {
-  const keep = run.options.desired.cluster.backup?.keep;
+  const declared = run.options.desired.cluster.backup;
   const ownBackups = (await run.backups()).filter(backup => backup.foreign !== true);
 
   // Check the newest backup first: if it turns out to be damaged, an older one must be kept in its place.
   for (const [index, backup] of ownBackups.entries()) {
-    if (backup.name === checkedName || backupsBeyondRetention(ownBackups, keep).includes(backup)) continue;
+    if (backup.name === checkedName || backupsBeyondRetention(ownBackups, declared).includes(backup)) continue;
 
     const checked = await checkBackupFiles(run, backup);
     ownBackups[index] = checked;
@@ -41,18 +41,19 @@ export async function checkAndPruneBackups(run: BackupOrRestoreRun, checkedName:
   // Delete no old backup if this run found a damaged one. Marking it as damaged in the bucket may have failed, and it
   // would then count as a good replacement for an older backup.
   const hasFoundDamage = run.results.some(({ kind }) => kind === 'lost');
-  if (!hasFoundDamage) await run.attempt('Old backups stay until the next run.', () => deleteOldBackups(run, keep));
+  if (!hasFoundDamage) await run.attempt('Old backups stay until the next run.', () => deleteOldBackups(run));
   await run.attempt('The files of failed runs stay until the next run.', () => deleteFailedRunFiles(run));
 
   await publishBackupMetrics(run);
 }
 
-async function deleteOldBackups(run: BackupOrRestoreRun, keep: number | undefined): Promise<void> {
+async function deleteOldBackups(run: BackupOrRestoreRun): Promise<void> {
+  const declared = run.options.desired.cluster.backup;
   const { access } = run;
   const { bucket, sql } = access;
   run.doing('deleting old backups');
 
-  const hasOldBackups = backupsBeyondRetention(await run.backups(), keep).length > 0;
+  const hasOldBackups = backupsBeyondRetention(await run.backups(), declared).length > 0;
   if (hasOldBackups) {
     await access.underLock(async () => {
       // Delete nothing while a backup or restore job runs: another run may be restoring one of the old backups, or
@@ -60,7 +61,7 @@ async function deleteOldBackups(run: BackupOrRestoreRun, keep: number | undefine
       const runningJobs = await countRunningBackups(sql);
       if (runningJobs.size > 0) throw new DeployError(JOB_IS_RUNNING);
 
-      const oldBackups = backupsBeyondRetention(await run.backups(), keep);
+      const oldBackups = backupsBeyondRetention(await run.backups(), declared);
       for (const backup of oldBackups) await bucket.retire(backup);
       run.advice.push(`${plural(oldBackups.length, 'old backup was', 'old backups were')} deleted.`);
     });

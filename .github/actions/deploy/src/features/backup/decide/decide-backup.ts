@@ -131,7 +131,13 @@ export function decideBackup(
 
   const hasData = databases.length > 0;
   const needsTestRestore = hasData && isProofDue(declared, chosen, world);
-  const comingBackup = { selectedDatabases: chosen, gapNames: [], passedTestRestore: needsTestRestore };
+  const comingBackup = {
+    selectedDatabases: chosen,
+    databaseNames: databases.map(({ name }) => name),
+    gapNames: [],
+    startedAt: world.now,
+    passedTestRestore: needsTestRestore,
+  };
 
   return {
     selectedDatabases: chosen,
@@ -141,7 +147,7 @@ export function decideBackup(
     needsTestRestore,
     unchosenDatabases: namesWithData.filter(name => !isChosen(name)),
     absentDatabases: absentNames.filter(name => !resumedDatabases.some(database => database.name === name)),
-    backupsToDelete: backupsBeyondRetention(world.backups, declared?.keep, hasData ? comingBackup : undefined),
+    backupsToDelete: backupsBeyondRetention(world.backups, declared, hasData ? comingBackup : undefined),
   };
 }
 
@@ -182,39 +188,55 @@ function isProofDue(declared: ClusterJson['backup'], chosen: SelectedDatabases, 
 /** The traits by which a whole backup with data can take the place of an older one. */
 interface ReplacingBackup {
   readonly selectedDatabases: SelectedDatabases;
+  readonly databaseNames: readonly string[];
   readonly gapNames: readonly string[];
+  readonly startedAt: Date;
   readonly passedTestRestore: boolean;
 }
 
 /**
- * Returns this cluster's backups that can be deleted, because at least `keep` newer ones have all that they have.
- * Incomplete, damaged and empty backups replace none, and one with a gap replaces none without that gap. The newest
- * backup that passed a test restore is never returned.
+ * Returns this cluster's backups that can be deleted, because newer ones from at least `keep` periods of `every` replace
+ * them. So many backups in one day push out no earlier day. One of the newer ones must have all their databases, so the
+ * last backup of a dropped database stays. Incomplete, damaged and empty backups replace none, and one with a gap
+ * replaces none without that gap. The newest backup that passed a test restore is never returned.
  * @param backups all backups, the newest first
  * @param coming a backup that is not made yet
  */
 export function backupsBeyondRetention(
   backups: readonly Backup[],
-  keep = Infinity,
+  declared: Pick<NonNullable<ClusterJson['backup']>, 'keep' | 'every'> | undefined,
   coming?: ReplacingBackup,
 ): Backup[] {
+  if (declared === undefined) return [];
+  const periodOf = (time: Date): number => Math.floor(time.getTime() / 1000 / backupPeriodSeconds(declared.every));
+
   const ownBackups = backups.filter(backup => backup.foreign !== true);
   const lastProven =
     coming?.passedTestRestore === true
       ? undefined
       : ownBackups.find(backup => backup.proven && backup.damaged === undefined);
   const gapsOf = (backup: Backup): string[] => backupGaps(backup).map(({ what }) => what);
+  const databasesOf = (backup: Backup): string[] => copiedUserDatabases(backup).map(([name]) => name);
 
   return ownBackups.filter((old, index) => {
     const newerBackups = goodBackups(ownBackups.slice(0, index))
       .filter(backup => copiedUserDatabases(backup).length > 0)
-      .map(backup => ({ selectedDatabases: backup.chosen, gapNames: gapsOf(backup) }));
+      .map(backup => ({
+        selectedDatabases: backup.chosen,
+        databaseNames: databasesOf(backup),
+        gapNames: gapsOf(backup),
+        startedAt: backupStartTime(backup),
+      }));
     const candidates = coming === undefined ? newerBackups : [...newerBackups, coming];
 
     const replacements = candidates.filter(
       ({ selectedDatabases, gapNames }) =>
         selectionIncludesDatabases(selectedDatabases, old.chosen) && gapNames.every(gap => gapsOf(old).includes(gap)),
     );
-    return old !== lastProven && replacements.length >= keep;
+    const periodCount = new Set(replacements.map(({ startedAt }) => periodOf(startedAt))).size;
+    const isContained = replacements.some(({ databaseNames }) =>
+      databasesOf(old).every(name => databaseNames.includes(name)),
+    );
+    return old !== lastProven && isContained && periodCount >= declared.keep;
   });
 }
