@@ -225,7 +225,7 @@ const OPENING: readonly Rule[] = [
   rule(`(?:Slow to answer|No free connection|The FE answers with an error): ${HOSTS}`),
   rule(`(?:${CLUSTER}: )?Docker on ${HOST} did not answer within \\d+ s, so its containers are unknown`),
   rule(`starrocks-[\\w-]+ on ${HOST} cannot be \\w+ now: .*`),
-  rule('Deploy to finish it(?:, or revert)?|Wait until it ends'),
+  rule('Deploy to finish it(?:, or revert)?|Revert that change, and deploy|Wait until it ends'),
 ];
 
 /** Takes away Markdown, so that a summary reads as GitHub shows it. */
