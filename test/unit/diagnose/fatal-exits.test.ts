@@ -50,6 +50,8 @@ const OF_FRONTEND: readonly Exit[] = [
     'D_CONF',
     'Revert',
   ],
+  ['default_master_key removed in config', 'D_CONF', 'Revert'],
+  ['init default master key failed, will exit.', 'D_CONF', 'Revert'],
   ['Not compatible with meta version 5, current version is 4', 'D_META_UNREADABLE', 'roll back'],
   ['Cannot find a network interface matching FQDN: fe2.example.com', 'D_ADDRESS', 'getent'],
   [

@@ -279,6 +279,18 @@ describe('unfinished work', () => {
     });
   });
 
+  it('must be reverted, and not finished, if its change has left no leader', () => {
+    const ofDiagnoses = [{ hint: 'Revert it.', ways_out: [[{ edit: 'revert-commit' }]] }] as const;
+    const verdictWithDiagnosis = (world: World) =>
+      assessDeclaredCluster(readOnlyView(three, world), { ofDiagnoses, ofFindings: [] }).verdict;
+    const led = withStoppedUpgrade(three, healthy);
+    const leaderless = { ...led, cluster: unknownWithReason('no FE leads') };
+
+    expect(verdictWithDiagnosis(leaderless)).toContain('Revert that change, and deploy.');
+    expect(verdictWithDiagnosis(led)).toContain('Deploy to finish it, or revert.');
+    expect(assess(leaderless).verdict).toContain('Deploy to finish it, or revert.');
+  });
+
   it('is named after a cancellation, which leaves the rest unknown', () => {
     expect(assessAfterCutOff(readOnlyView(three, withStoppedUpgrade(three, healthy))).verdict).toEqual([
       'It is not known whether analytics takes reads and writes: this run ended before it could look again.',

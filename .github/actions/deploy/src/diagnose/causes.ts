@@ -337,7 +337,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_CONF',
     symptom: symptomOnlyForNodeKind(
       'fe',
-      logLineSymptom(/does not support modification, the expected value|Unmatched run mode between config file/),
+      logLineSymptom(
+        /does not support modification, the expected value|Unmatched run mode between config file|default_master_key removed in config|init default master key failed/,
+      ),
     ),
     cause: 'Its conf changes a setting that is fixed when a cluster is bootstrapped.',
     advice: way`${worded({ edit: 'revert-commit' }, 'revert that change')}, and ${DEPLOY}. Only a new cluster can have the other value.`,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { createLogMasker } from '#deploy/base/safe-text/mask-logs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
@@ -152,6 +153,11 @@ describe('the secret of default_master_key', () => {
     expect(problemsWith(keyOf(2), down, START).map(({ code }) => code)).toEqual(REFUSED);
     expect(problemsWith(keyOf(2), down, { ...START, revertsSecrets: true })).toEqual([]);
     expect(problemsWith(keyOf(2), down, START, 'hunter2')).toEqual([]);
+  });
+
+  it('is masked in the log of an FE that has refused it', () => {
+    const line = `java.lang.IllegalStateException: default_master_key changed meta:${keyOf(1)} config:${keyOf(2)}\n`;
+    expect(createLogMasker([])(line)).toContain('changed meta:plain:aes_128:*** config:plain:aes_128:***\n');
   });
 
   it('must have the form of a key', () => {

@@ -8,7 +8,7 @@ import { COMMENT_START, SPACE, SPACES, SqlGaps } from './sql-gaps.ts';
 import { matchesOf, matchFrom, rangeOf, type TextRange } from './text-search.ts';
 import { openingQuoteAt, type ValueStart, valuesAt } from './value-ends.ts';
 
-const SUSPECT = new RegExp(`${PART_OF_SECRET_NAME.source}|ident|authorization|A[KS]IA|://|jdbc:|[?&]sig=`, 'i');
+const SUSPECT = new RegExp(`${PART_OF_SECRET_NAME.source}|ident|authorization|A[KS]IA|://|jdbc:|[?&]sig=|aes_128`, 'i');
 
 /** The name in `name = `, `"name": ` and the like. The lookahead takes a word whole, so that its parts are not tried. */
 const NAME = new RegExp(
@@ -51,6 +51,8 @@ const FIXED_FORMS: readonly RegExp[] = [
   /jdbc:oracle:\w+:\w+\/(?<value>\S{1,500})@/dg,
   /[?&](?:sig|(?:x-amz-|x-goog-)?signature)=(?<value>[\w%+/=-]+)/dgi,
   /-----BEGIN [A-Z ]{0,40}PRIVATE KEY-----(?<value>.*?)(?=-----END|$)/dgs,
+  // An FE that refuses another default_master_key logs both keys.
+  /\bplain:aes_128:(?<value>[\w+/=]+)/dgi,
   // The hash of a password.
   /(?<value>\*[0-9A-F]{40})\b/dg,
 ];

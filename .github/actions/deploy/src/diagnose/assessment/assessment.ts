@@ -1,5 +1,5 @@
 import { ERROR_STATE } from '#compiler/health/cluster-checks.ts';
-import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
+import { type Advice, DEPLOY, way, worded } from '#compiler/health/way-out.ts';
 import { leftoversText, type UnfinishedRun, unfinishedRunsOf } from '../../planner/verify/unfinished-runs.ts';
 import { heldBalanceDeviations } from '../../planner/verify/verify.ts';
 import { type ClusterView, wasNodeNeverDeployed } from '../../planner/world/cluster-view.ts';
@@ -65,7 +65,7 @@ interface KnownAdvice {
 /** Assesses a cluster of cluster.yaml. */
 export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): Assessment {
   const facts = assessmentFactsOf(view);
-  const unfinished = unfinishedRunsOf(view);
+  const unfinished = withoutFutileAdvice(view, advice?.ofDiagnoses ?? []);
   const work = unfinished[0] ?? unrecordedReleaseChange(view);
   const assessment =
     allMembers(facts).length === 0 ? assessUnseenCluster(view, work) : assessFacts(view.desired.cluster, facts, work);
@@ -79,6 +79,18 @@ export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): 
     leftovers: leftoversText(view),
     first_step: adviceOf(step ?? null),
   };
+}
+
+const REVERT = way`${worded({ edit: 'revert-commit' }, 'revert that change')}, and ${DEPLOY}.`;
+
+/** Returns the unfinished runs. A deploy cannot be finished if no FE leads, and a diagnosis blames its change. */
+function withoutFutileAdvice(view: ClusterView, ofDiagnoses: readonly Advice[]): readonly UnfinishedRun[] {
+  const firstRemedies = ofDiagnoses.flatMap(({ ways_out }) => ways_out[0]?.[0] ?? []);
+  const blamesChange = firstRemedies.some(remedy => 'edit' in remedy && remedy.edit === 'revert-commit');
+  const mustRevert = ({ mode, state }: UnfinishedRun): boolean =>
+    blamesChange && view.rows === null && mode === 'deploy' && state === 'stopped';
+
+  return unfinishedRunsOf(view).map(run => (mustRevert(run) ? { ...run, ...REVERT } : run));
 }
 
 /** For a run that was cut off after a step. Its last observation still shows its record, and may be outdated otherwise. */
