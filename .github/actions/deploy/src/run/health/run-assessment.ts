@@ -12,6 +12,7 @@ import { adviceOfDiagnosis } from '../../diagnose/diagnosis.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import { isLeftover } from '../../planner/verify/unfinished-runs.ts';
 import { readOnlyView } from '../../planner/world/cluster-view.ts';
+import type { World } from '../../planner/world/world.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions, RunState } from '../run-state.ts';
 
@@ -23,6 +24,9 @@ const looksAtNodes = (mode: Verb): boolean =>
 const cutsRunOff = ({ code }: Problem): boolean => code === 'E_CANCELLED' || code === 'E_LOCK_LOST';
 
 const hasFailed = (reading: KnownOrUnknown<unknown>): boolean => !reading.known && reading !== NOT_READ;
+
+const mayLackReplicas = ({ shared_data }: ClusterJson, { cluster, replicas }: World): boolean =>
+  shared_data === undefined && cluster.known && !replicas.known;
 
 /** Reads the replicas, if the cluster has a trouble whose effect on clients depends on them. No plan sees this reading. */
 export async function readReplicasForAssessment(
@@ -37,7 +41,10 @@ export async function readReplicasForAssessment(
     const { world } = state;
     // A leader that has failed to answer one sweep gets no further one.
     if (world === null || hasFailed(world.replicas) || hasFailed(world.tablet_health?.totals ?? NOT_READ)) return;
-    if (replicaDepthForAssessment(readOnlyView(desired.cluster, world)) === depth)
+
+    // A recovery drops the lost BEs, so only the tablets still show what they lack.
+    const hasUnseenLoss = mode === 'recover' && depth === 'unhealthy' && mayLackReplicas(desired.cluster, world);
+    if (hasUnseenLoss || replicaDepthForAssessment(readOnlyView(desired.cluster, world)) === depth)
       state.world = { ...world, ...(await machines.liveCluster.replicas.read(world, depth)) };
   }
 }
