@@ -236,7 +236,8 @@ export function changeOf({ before, after }: Edited): Change {
   if (services !== null) return change('restart');
   if (toolsOf(before, false) !== toolsOf(after, false)) return change('tools');
   if (toolsOf(before, true) !== toolsOf(after, true)) return change('proxy');
-  if (hosts.length > 0) return change('refresh');
+  const filterOf = ({ firewall }: ClusterJson) => JSON.stringify(firewall?.allow);
+  if (hosts.length > 0 || filterOf(before) !== filterOf(after)) return change('refresh');
   return change(bySql(before) === bySql(after) ? 'none' : 'live');
 }
 

@@ -40,6 +40,7 @@ export const usual = {
   sed: ['sed'],
   awk: ['awk'],
   tar: ['tar'],
+  iproute2: ['ip', 'ss'],
   'util-linux': ['dmesg', 'flock', 'ionice'],
 } as const;
 

@@ -878,7 +878,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect(new Set(limited.map(line => line.split(' ').slice(0, 2).join(' ')))).toEqual(
       new Set(['8 docker', '3 dmesg', '3 find']),
     );
-    expect(limited.length).toBe(m.calls.length + 1);
+    expect(limited.filter(line => line.startsWith('8 docker')).length).toBe(m.calls.length);
   });
 
   it('gives Docker more time if `timeouts.query` is longer', async () => {
