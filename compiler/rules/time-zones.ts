@@ -139,8 +139,8 @@ function zoneMeantBy(written: string): string | undefined {
   );
 }
 
-/** A day of winter and one of summer. They are fixed, because a compile does not read the clock. */
-const SAMPLE_DAYS = [Date.UTC(2025, 0, 15), Date.UTC(2025, 6, 15)];
+/** 15 January and 15 July 2025, in milliseconds since 1970. They are fixed, because a compile does not read the clock. */
+const SAMPLE_DAYS = [1_736_899_200_000, 1_752_537_600_000];
 
 /** Returns the offsets of a zone on `SAMPLE_DAYS`, such as `+01:00 +02:00`; undefined if the zone is unknown. */
 function offsetsOf(zone: string): string | undefined {
