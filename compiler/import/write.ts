@@ -29,7 +29,7 @@ export interface ImportedCluster {
   readonly headerComment: string;
   readonly name?: string | undefined;
   readonly version: string | null;
-  /** Whether root has a password; absent if that is unknown. */
+  /** Root is known to have a password. An open root gets no line, so that a person decides on it. */
   readonly hasPassword?: boolean;
   readonly master_host: string;
   readonly replicas?: number | undefined;
@@ -191,7 +191,7 @@ function renderBody(imported: ImportedCluster, entries: readonly PlainMapping[],
     cluster: imported.name ?? 'starrocks',
     starrocks: {
       version: imported.version ?? RECOMMENDED_RELEASE,
-      ...(imported.hasPassword !== undefined && { password: imported.hasPassword }),
+      ...(imported.hasPassword === true && { password: true }),
     },
     master_host: imported.master_host,
     default_replication_num: unlessDefault(replicas, topLevelSchemas.default_replication_num.default),
