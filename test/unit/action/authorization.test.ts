@@ -48,6 +48,11 @@ describe('without a list of operators', () => {
     await expect(start('will', { mode: 'start', revertsSecrets: true })).rejects.toMatchObject(REFUSED);
   });
 
+  it('a writer may deploy, but not past the restart window of main', async () => {
+    expect((await start('will', { mode: 'deploy' })).statement).toContain('Started by will');
+    await expect(start('will', { mode: 'deploy', windowUse: 'ignore' })).rejects.toMatchObject(REFUSED);
+  });
+
   it("an administrator may run a writer's refused repair again, but not the reverse", async () => {
     const again = (login: string) => ({ GITHUB_TRIGGERING_ACTOR: login, GITHUB_RUN_ATTEMPT: '2' });
     expect((await start('will', {}, again('ada'))).statement).toContain('ada, an administrator');

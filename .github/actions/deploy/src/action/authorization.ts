@@ -20,7 +20,7 @@ import {
 import { actorOfAttempt } from '../remote/repository/provenance.ts';
 import type { RunInput } from '../run/prepare-run.ts';
 
-interface ChangeRequest extends Pick<RunInput, 'mode' | 'githubToken' | 'revertsSecrets'> {
+interface ChangeRequest extends Pick<RunInput, 'mode' | 'githubToken' | 'revertsSecrets' | 'windowUse'> {
   /** '' for the cluster at the top. */
   readonly clusterFolder: string;
   readonly operators: Operators | null;
@@ -75,7 +75,7 @@ export async function authorizeChange(request: ChangeRequest, env: ProcessEnviro
 
   if (isApproved) return { statement: startedBy(''), warnings: [] };
 
-  if (VERB_DESCRIPTIONS[mode].isOpenToWriters && !revertsSecrets) {
+  if (VERB_DESCRIPTIONS[mode].isOpenToWriters && !revertsSecrets && request.windowUse !== 'ignore') {
     const warning = `${approval} Without reviewers, everybody with write access can run ${mode}. List the people who may in ${OPERATORS_FILE}.`;
     return { statement: startedBy(''), warnings: [warning] };
   }
