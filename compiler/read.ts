@@ -14,6 +14,7 @@ import { backupSettingsOf } from './rules/backup.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
 import { containerFiles } from './rules/container-files.ts';
+import { firewallOf } from './rules/firewall.ts';
 import { defaultStorageFolder, folderForBeInstance } from './rules/folders.ts';
 import { registryLoginOf } from './rules/images-and-version.ts';
 import { type MemoryPlan, planMemory } from './rules/memory.ts';
@@ -171,6 +172,7 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     fe_ports: ports.fe,
     shared_data: sharedDataBucket(draft),
     backup: backupSettingsOf(draft),
+    firewall: firewallOf(draft),
     accept_warnings: [...new Set(settings.accept_warnings.filter(name => name !== null))],
     user: deployUserOf(draft),
     password_env: declaredPasswordEnvName(draft),

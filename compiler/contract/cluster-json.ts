@@ -181,6 +181,14 @@ export interface RegistryLogin {
   readonly password_env: string;
 }
 
+/** The packet filter of the machines. */
+export interface FirewallSettings {
+  /** The IP addresses and ranges that are admitted beside the cluster's machines. */
+  readonly allow: readonly string[];
+  /** cluster.yaml has no key `firewall`, so a cluster that has run without a filter keeps its loaders. */
+  readonly by_default?: true;
+}
+
 export interface ClusterJson extends Pick<ClusterValues, 'default_replication_num' | 'allow_outage' | 'timeouts'> {
   readonly format: 1;
   readonly cluster: string;
@@ -201,6 +209,8 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
    * whose root has none keeps it that way until cluster.yaml decides, because a password would lock its clients out.
    */
   readonly password_by_default?: true;
+  /** Absent if the machines have no packet filter. */
+  readonly firewall?: FirewallSettings;
   /** How many BEs of one location may be down together; absent if only the number of replicas decides. */
   readonly max_unavailable?: number;
   /** If false, a deploy stops rather than restart a node while StarRocks jobs are running. Absent otherwise. */

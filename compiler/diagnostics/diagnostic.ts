@@ -35,6 +35,7 @@ export const DIAGNOSTIC_TITLES = {
   E_MASTER_HOST: 'master_host is not a host with an FE that votes',
   E_MONITORING_HOST: 'monitoring.host is not a host',
   E_CLIENTS_HOST: 'clients.hosts lists something other than hosts',
+  E_FIREWALL_ALLOW: 'firewall.allow has no address or range',
   E_CLIENTS_ADDRESS: 'clients.address cannot move between the hosts',
   E_VERSION: 'Not a version',
   E_VERSION_WITHDRAWN: 'Release was withdrawn',

@@ -1,6 +1,7 @@
 import { generatedHostFolderPath } from '../contract/address.ts';
 import { type ClusterJson, type CompiledHost, DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '../contract/cluster-json.ts';
 import { countOfBackends } from '../contract/max-unavailable.ts';
+import { FIREWALL_FILE, renderFirewallFile } from '../firewall/nftables.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { standaloneMonitoringFiles } from '../monitoring/standalone-files.ts';
 import { GIT_FILES } from './git-files.ts';
@@ -42,6 +43,10 @@ export function emitCluster(cluster: Cluster, before: DigestHistory = EMPTY_DIGE
   files.set('cluster.json', { text: `${JSON.stringify(clusterJson, null, 2)}\n`, mode: '0644' });
   files.set(DIGESTS_FILE, { text: renderDigestsFile(digestsByService), mode: '0644' });
   files.set('README.md', { text: renderReadme(cluster), mode: '0644' });
+
+  const firewallText = renderFirewallFile(clusterJson);
+  if (firewallText !== null) files.set(FIREWALL_FILE, { text: firewallText, mode: '0644' });
+
   for (const [path, text] of [...standaloneMonitoringFiles(cluster), ...GIT_FILES])
     files.set(path, { text, mode: '0644' });
 
@@ -62,6 +67,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     ...(cluster.user !== 'root' && { user: cluster.user }),
     password_env: cluster.password_env,
     ...(cluster.password_by_default && { password_by_default: true as const }),
+    ...(cluster.firewall !== null && { firewall: cluster.firewall }),
     allow_outage: cluster.allow_outage,
     ...(cluster.max_unavailable !== null && {
       max_unavailable: countOfBackends(cluster.max_unavailable, backends.length),

@@ -2,6 +2,7 @@ import { hostPort } from '../contract/address.ts';
 import type { MonitoringKind } from '../contract/cluster-json.ts';
 import { shortCommand } from '../diagnostics/command-text.ts';
 import { plural } from '../diagnostics/message-text.ts';
+import { FIREWALL_FILE } from '../firewall/nftables.ts';
 import type { ClientProxy, Cluster, Host, MonitoringSettings } from '../model/cluster.ts';
 import { hasAlertmanagerConfig, monitoringEndpoint } from '../monitoring/containers.ts';
 import {
@@ -49,6 +50,8 @@ ${connectText(cluster)}
 ## Ports to open
 
 ${portsToOpen(cluster)}
+
+${packetFilterText(cluster)}
 
 ## Monitoring
 
@@ -290,6 +293,14 @@ function portsToOpen(cluster: Cluster): string {
       ? ''
       : `\n\nAlso let IP protocol 112 (VRRP), which has no ports, pass between ${virtualIp.hosts.map(escapeMarkdownText).join(' and ')}. Otherwise each of them takes ${escapeMarkdownText(virtualIp.address)}.`;
   return `${members}\n\n${table(['from', 'to', 'TCP ports'], rows)}${vrrp}`;
+}
+
+function packetFilterText({ firewall }: Cluster): string {
+  if (firewall === null)
+    return 'The machines have no packet filter, so only your own firewalls close the ports without a login.';
+
+  const allowed = firewall.allow.length === 0 ? '' : ` and ${firewall.allow.map(markdownCodeSpan).join(', ')}`;
+  return `Each machine also has the packet filter of \`${FIREWALL_FILE}\`, which admits only the cluster's machines${allowed} to the ports without a login. Loaders without HAProxy and your own Prometheus need an entry in \`firewall.allow\`.`;
 }
 
 const proxyRow = (address: string, { port, http_port }: ClientProxy): string[] => [

@@ -110,7 +110,7 @@ function readSingleValue(
 
   if (types.includes('boolean')) {
     const truth = normalizeValueOfKind('truth', text);
-    if (truth !== undefined) return types.includes('object') && truth === 'false' ? 'none' : truth === 'true';
+    if (truth !== undefined) return schema.pattern === '^none$' && truth === 'false' ? 'none' : truth === 'true';
   }
 
   if (types.includes('integer') || types.includes('number')) {

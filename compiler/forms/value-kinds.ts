@@ -4,6 +4,7 @@
  * never joins two numbers or words, and drops only characters that carry no meaning.
  */
 
+import { shortIpv6 } from '../contract/address.ts';
 import { ENV_NAME_PATTERN } from '../rules/secret-detection.ts';
 import { parseIpAddress, parseMachineAddress } from './address.ts';
 
@@ -245,6 +246,10 @@ const KINDS = {
     ['(?:ssh://)?([A-Za-z0-9_.:-]+?)[./]?', ([host = '']) => (/^[\d.]+$/.test(host) ? parseIpAddress(host) : host)],
   ],
   address: [['(.*)', ([text = '']) => parseMachineAddress(text)]],
+  /** An IP address, or a range of them. */
+  network: [
+    ['([0-9A-Fa-f:.]+)(/[0-9]+|)', ([address = '', prefix = '']) => `${shortIpv6(address) ?? address}${prefix}`],
+  ],
   /** CPUs or NUMA nodes, as Docker takes them. */
   cpuset: [listForm('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
   servers: [listForm('[A-Za-z0-9_.:-]+', / *(,) */g)],

@@ -5,12 +5,13 @@ import type {
   ClusterJson,
   CompiledHost,
   FeRole,
+  FirewallSettings,
   MonitoringKind,
   RegistryLogin,
 } from '../contract/cluster-json.ts';
 import type { BePorts, ClientsValues, ClusterValues, HostValues, MonitoringValues } from '../schema/cluster-yaml.ts';
 
-type ReplacedClusterKey = 'cluster' | 'starrocks' | 'master_host' | 'images' | 'accept_warnings';
+type ReplacedClusterKey = 'cluster' | 'starrocks' | 'master_host' | 'images' | 'accept_warnings' | 'firewall';
 type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**
@@ -27,6 +28,8 @@ export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<C
   readonly backup: BackupSettings | null;
   /** Names of the health checks whose warnings are not shown. */
   readonly accept_warnings: readonly string[];
+  /** The packet filter of the machines; null if they have none. */
+  readonly firewall: FirewallSettings | null;
   /** The StarRocks user for deploys. */
   readonly user: string;
   readonly images: {

@@ -9,6 +9,7 @@ import { checkConfValues } from './conf-values.ts';
 import { checkContainerFiles } from './container-files.ts';
 import { checkContainerLimits, checkExtraHosts } from './container-options.ts';
 import { checkContainerEnvAndSecrets } from './environment.ts';
+import { checkFirewall } from './firewall.ts';
 import { checkFolders } from './folders.ts';
 import { checkImages, checkVersion } from './images-and-version.ts';
 import { checkBracketedIpv6, checkIpv6 } from './ipv6.ts';
@@ -53,6 +54,7 @@ const RULES: readonly ((draft: UnvalidatedCluster, previous: unknown) => Cluster
   checkMonitoring,
   checkAcceptedWarnings,
   checkProxy,
+  checkFirewall,
   checkVersion,
   checkSeriesIsKnown,
   checkImages,

@@ -7,6 +7,7 @@ import { GIT_FILES, isFileBrowserFile } from '../emit/git-files.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { sha256 } from '../emit/sha256.ts';
+import { FIREWALL_FILE } from '../firewall/nftables.ts';
 import { MONITORING_PATHS } from '../monitoring/standalone-files.ts';
 
 /**
@@ -98,6 +99,7 @@ export function filesOfLastCompile(previous: string | null): ReadonlyMap<string,
     'cluster.json',
     DIGESTS_FILE,
     'README.md',
+    FIREWALL_FILE,
     ...Object.values(MONITORING_PATHS),
     ...GIT_FILES.keys(),
   ];

@@ -25,6 +25,8 @@ export interface Stage {
   /** The release with which the day begins, and the next one if the run has it. */
   readonly releases: readonly string[];
   readonly s3Endpoint: string | null;
+  /** An earlier version plays the day. */
+  readonly lacksFirewallKey?: boolean;
 }
 
 export const QUERY_TIMEOUT = 600;
@@ -79,6 +81,7 @@ export function ordinaryClusterYaml(file: ClusterFile, stage: Stage): string {
       ...(has('deploy user') && { user: 'deployer' }),
     },
     master_host: present.find(({ index }) => index === file.master)?.address,
+    ...(!stage.lacksFirewallKey && { firewall: false }),
     default_replication_num: replicasOf(file),
     allow_outage: file.allow_outage,
     hosts: entries,

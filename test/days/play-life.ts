@@ -39,7 +39,12 @@ export async function playLife(life: Life, { releases, folder, bundle }: Place):
     if (first.features.includes('object storage'))
       s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'lake' });
     project.env = { ...SECRETS, ...(s3 && { S3_ID: s3.keys.access_key, S3_KEY: s3.keys.secret_key }) };
-    const stage = { machines: lab.hosts, releases, s3Endpoint: s3?.endpoint ?? null };
+    const stage = {
+      machines: lab.hosts,
+      releases,
+      s3Endpoint: s3?.endpoint ?? null,
+      lacksFirewallKey: bundle !== undefined,
+    };
     const repository = new LifeRepository(project, stage, bundle);
     repository.logFile = join(folder, 'commit-0.txt');
     client = await bootstrap(life, machines, repository);

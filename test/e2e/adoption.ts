@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
@@ -10,6 +10,7 @@ import { patience } from '../lab/real-images.ts';
 import { imageOf, importStarRocks, KINDS } from '../lab/starrocks-images.ts';
 import { unpackRelease } from '../old-release.ts';
 import { type Cluster, column } from './cluster.ts';
+import { withoutFirewallLine } from './cluster-yaml.ts';
 import { imported } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
@@ -104,13 +105,17 @@ export async function runOldVersion(project: Project, ...command: readonly strin
   const run = $({ cwd: project.folder, env: { ...process.env, ...project.env }, quiet: true });
   const old = (...words: readonly string[]) =>
     run`node ${join(source, '.github/actions/deploy/dist/index.cjs')} ${words}`;
+  const file = join(project.folder, 'cluster.yaml');
+  const declared = readFileSync(file, 'utf8');
   try {
     unpackRelease('0.6.0', source);
+    writeFileSync(file, withoutFirewallLine(declared));
     rmSync(project.generated, { recursive: true });
     await old('compile');
     project.commit('compiled by 0.6.0');
     await old(...command, '--identity', project.keepKey());
   } finally {
+    writeFileSync(file, declared);
     rmSync(source, { recursive: true });
   }
 }

@@ -2,10 +2,12 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
+import { takesConnection } from '../lab/port-scan.ts';
 import { patience } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { byHand, mounted } from './by-hand.ts';
 import { column } from './cluster.ts';
+import { withoutFirewallLine } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
@@ -67,11 +69,23 @@ describeInLab('a cluster of three machines that was made by hand', () => {
     expect(notes).toEqual(NOTES_ON_STOCK_CONF);
     // The image sets it, not a person.
     expect(clusterYaml).not.toContain('STANDIN_SPEED');
-    cluster.project.compile(clusterYaml.replace('cluster: starrocks', 'cluster: lab'));
+    const undecided = withoutFirewallLine(clusterYaml).replace('cluster: starrocks', 'cluster: lab');
+    cluster.project.compile(undecided);
     cluster.project.commit('from hand to git');
     const report = await cluster.run('adopt', { reason: 'from hand to git' });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);
-    // This deploy only saves the list of FEs on the machines, and restarts nothing.
+    // These deploys only save the list of FEs on the machines and set the packet filters, and restart nothing.
+    const { outcome, findings } = await cluster.deploy();
+    expect([outcome, findings.flatMap(({ kind, needs_decision }) => (needs_decision ? kind : []))]).toEqual([
+      'differs',
+      ['ports-undecided'],
+    ]);
+    expect([await takesConnection(first.address, 9020), await takesConnection(first.address, 8040)]).toEqual([
+      false,
+      true,
+    ]);
+    cluster.project.compile(`${undecided}firewall: true\n`);
+    cluster.project.commit('close all ports');
     await cluster.deploy();
     expect((await cluster.run('plan')).outcome).toBe('converged');
     expect(await cluster.containers()).toEqual(before);

@@ -21,6 +21,8 @@ export interface ClusterOptions {
   readonly version?: string;
   /** `default` writes no line. Absent means false, so that the clients of a story can log in without a password. */
   readonly password?: boolean | 'default';
+  /** `default` writes no line. Absent means false, so that a story can watch the nodes' ports from outside. */
+  readonly firewall?: boolean | 'default' | { readonly allow: readonly string[] };
   /** The hosts that form the cluster, the founding FE first; all hosts by default. */
   readonly hosts?: readonly Named[];
   /** Further keys of one host's entry. */
@@ -41,11 +43,12 @@ export const LAB_DEFAULTS = {
 export function clusterYaml(machines: Machines, options: ClusterOptions = {}): string {
   const hosts = options.hosts ?? machines.hosts;
   const { bastion = null } = machines;
-  const { version = RECOMMENDED_RELEASE, password = false } = options;
+  const { version = RECOMMENDED_RELEASE, password = false, firewall = false } = options;
   return stringify({
     cluster: 'lab',
     starrocks: { version, ...(password !== 'default' && { password }) },
     master_host: hosts[0]?.address,
+    ...(firewall !== 'default' && { firewall }),
     default_replication_num: Math.min(3, hosts.length),
     hosts: hosts.map((host, index) => merge(host.entry, options.host?.(host, index) ?? {})),
     defaults: merge(
@@ -67,6 +70,9 @@ export function withStarrocks(text: string, options: Pick<ClusterOptions, 'versi
     `starrocks: { version: ${version}${password === 'default' ? '' : `, password: ${password}`} }`,
   );
 }
+
+/** Returns the file without `firewall: false`, for the default, or for version 0.11.0 and earlier, which lack that key. */
+export const withoutFirewallLine = (text: string): string => text.replace(/^firewall: false\n/m, '');
 
 /** A key of `more` replaces that of `base`, but `ssh` and `be_conf` keep the lines of both. */
 function merge(base: Yaml, more: Yaml): Yaml {

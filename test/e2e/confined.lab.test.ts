@@ -29,8 +29,9 @@ function story(): void {
     cluster.project.env = { OF_FE: 'secret-of-the-fe', OF_BE: 'secret-of-the-bes' };
   });
 
-  const declare = (): void =>
+  const declare = (firewall: false | 'default' = false): void =>
     cluster.declare({
+      firewall,
       host: (_, index) => (index === 0 ? { be: { count: 2 } } : { fe: 'none', be: 'none', cn: {} }),
       defaults: {
         run_as: '1000',
@@ -56,7 +57,7 @@ function story(): void {
     const oldProgram = mkdtempSync(join(tmpdir(), 'starrocks-ha-source-'));
     unpackRelease('0.10.0', oldProgram);
     const bundle = join(oldProgram, '.github/actions/deploy/dist/index.cjs');
-    declare();
+    declare('default');
     rmSync(project.generated, { recursive: true });
 
     expect(await runIn({ folder: project.folder, env: {}, bundle }, 'compile')).toMatchObject({ code: 0 });

@@ -7,6 +7,7 @@ import { hasRelease, PREVIOUS_VERSION, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
+import { withoutFirewallLine } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { Project } from './project.ts';
 
@@ -57,7 +58,7 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-h
     unpackRelease(old.release, earlier);
     symlinkSync(resolve('node_modules'), join(earlier, 'node_modules'));
     rmSync(join(earlier, 'generated'), { recursive: true });
-    writeFileSync(join(earlier, 'cluster.yaml'), sandbox.clusterYaml());
+    writeFileSync(join(earlier, 'cluster.yaml'), withoutFirewallLine(sandbox.clusterYaml()));
     await node(earlier, ...old.compiler, 'compile');
     await node(earlier, ...old.deployer, 'deploy', '--identity', project.keepKey());
   });
@@ -91,8 +92,11 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-h
 
   it('keeps every container, every process and its history after an update of starrocks-ha', async () => {
     const before = containers();
-    for (const name of ['cluster.yaml', 'generated'])
-      cpSync(join(earlier, name), join(project.folder, name), { recursive: true });
+    cpSync(join(earlier, 'generated'), project.generated, { recursive: true });
+    writeFileSync(
+      join(project.folder, 'cluster.yaml'),
+      sandbox.clusterYaml().replace('firewall: false', 'firewall: true'),
+    );
     await node(project.folder, ...program(), 'compile');
     expect((await project.run('deploy')).problems).toEqual([]);
     expect([before.length, containers(), (await project.run('deploy')).outcome]).toEqual([6, before, 'unchanged']);

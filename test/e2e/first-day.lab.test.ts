@@ -63,6 +63,7 @@ describeInLab('setting up a first cluster on real machines whose Docker is stopp
         "the machines' own fingerprints": 'yes',
         'SSH user [root]': users.sudo,
         'Folder for the data': '',
+        'Who loads data?': '',
         'Write them?': '',
       },
       home,

@@ -40,13 +40,21 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
       "the machines' own fingerprints": 'yes',
       'SSH user [': '',
       'Folder for the data': '/srv/starrocks',
+      'Who loads data?': '',
       'Write them?': '',
     },
     { cwd: home, env },
   );
   expect([code, questions], text).toEqual([
     0,
-    ['Addresses of its machines', "the machines' own fingerprints", 'SSH user [', 'Folder for the data', 'Write them?'],
+    [
+      'Addresses of its machines',
+      "the machines' own fingerprints",
+      'SSH user [',
+      'Folder for the data',
+      'Who loads data?',
+      'Write them?',
+    ],
   ]);
   expect(text).toMatch(/a deploy copies all of it\. Free on every machine: .*\/ \d+ GB/);
   expect(text).toContain('  starrocks-ha deploy\r\n');

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { parseDocument } from 'yaml';
 import type { ImportSuccess } from '#compiler/import/write.ts';
 import { inspectCluster } from '#deploy/cli/commands/look.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
@@ -12,7 +13,7 @@ export const NOTES_ON_STOCK_CONF = ['fe', 'be'].map(kind =>
   expect.stringMatching(`^The compiled ${kind}.conf changes `),
 );
 
-/** Returns the cluster.yaml that `import --from` writes for the cluster that runs on these machines. */
+/** Returns the cluster.yaml that `import --from` writes for the cluster on these machines, with both open choices added. */
 export async function imported(cluster: Cluster<LabHost>, known: string): Promise<ImportSuccess> {
   const { project } = cluster;
   const knownHosts = join(project.folder, 'known_hosts');
@@ -26,5 +27,9 @@ export async function imported(cluster: Cluster<LabHost>, known: string): Promis
     knownHosts,
     identity: project.keepKey(),
   });
-  return importRunningCluster(found, machines, ssh);
+  const result = importRunningCluster(found, machines, ssh);
+  const file = parseDocument(result.clusterYaml);
+  if (!file.hasIn(['starrocks', 'password'])) file.setIn(['starrocks', 'password'], false);
+  file.set('firewall', false);
+  return { ...result, clusterYaml: file.toString({ lineWidth: 0 }) };
 }

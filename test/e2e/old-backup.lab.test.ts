@@ -1,4 +1,4 @@
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -10,6 +10,7 @@ import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
 import { runOldVersion } from './adoption.ts';
+import { withoutFirewallLine } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
@@ -75,7 +76,8 @@ function story(): void {
       succeeds(clone.folder, [join(source, '.github/actions/deploy/dist/index.cjs'), verb]);
     try {
       unpackRelease(release, source);
-      copyFileSync(join(cluster.project.folder, 'cluster.yaml'), join(clone.folder, 'cluster.yaml'));
+      const declared = readFileSync(join(cluster.project.folder, 'cluster.yaml'), 'utf8');
+      writeFileSync(join(clone.folder, 'cluster.yaml'), withoutFirewallLine(declared));
       await then('compile');
       clone.commit('Our cluster');
       await then('backup');

@@ -48,8 +48,9 @@ describeInLab('the other accounts of a machine', () => {
    * Declares an FE and a BE with folders outside of `deploy_dir`, and a second BE. One of both machines has `run_as`, and
    * its SSH user is not root, so that only sudo lets a run into the closed folders.
    */
-  function declare(indexWithRunAs: number): void {
+  function declare(indexWithRunAs: number, firewall: false | 'default' = false): void {
     cluster.declare({
+      firewall,
       password: true,
       host: (_, index) => ({
         ...(index === 0 ? OUTER_FOLDERS : { fe: 'none' }),
@@ -183,7 +184,7 @@ describeInLab('the other accounts of a machine', () => {
         keepKey: () => project.keepKey(),
         bundle,
       };
-      declare(1);
+      declare(1, 'default');
       rmSync(project.generated, { recursive: true });
       expect(await runIn({ folder: project.folder, env: {}, bundle }, 'compile')).toMatchObject({ code: 0 });
       project.commit('Compile with 0.10.0');

@@ -1,18 +1,21 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
+import { takesConnection } from '../lab/port-scan.ts';
 import { hasRelease, PREVIOUS_VERSION, unpackRelease } from '../old-release.ts';
 import { PATIENT_PLANNER } from './backup-commands.ts';
 import { column } from './cluster.ts';
-import { clusterYaml } from './cluster-yaml.ts';
+import { type ClusterOptions, clusterYaml } from './cluster-yaml.ts';
 import { outputIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
+import { streamLoad } from './stream-load.ts';
 import { allRowsOf } from './writing-client.ts';
 
 const version = storyRelease();
@@ -21,10 +24,13 @@ const PROGRAM = '.github/actions/deploy/dist/index.cjs';
 function story(): void {
   let cluster: LabCluster;
   let s3: BackupBucket;
+  /** This computer, whose clients read, insert and load. */
+  let outsider: string;
 
   inOwnLab({ machines: 3, version }, async (made, lab) => {
     [cluster, s3] = [made, await startBackupBucket(lab)];
     cluster.project.env = { ...s3.env, SSH_PRIVATE_KEY: lab.privateKey };
+    outsider = lab.subnet.replace('.0/24', '.1');
   });
 
   afterAll(() => s3?.stop());
@@ -39,6 +45,37 @@ function story(): void {
     return stdout;
   }
 
+  async function declare(decisions: Pick<ClusterOptions, 'password' | 'firewall'>): Promise<void> {
+    const text = clusterYaml(cluster, { version, ...decisions, more: { backup: s3.backup } });
+    writeFileSync(join(cluster.project.folder, 'cluster.yaml'), text);
+    await succeeds(['compile']);
+    cluster.project.commit('Our cluster');
+  }
+
+  /** Reads, inserts and loads while `work` runs, each once before and after it too. Returns the errors. */
+  async function failuresDuring(work: () => Promise<void>): Promise<string[]> {
+    const failures: string[] = [];
+    let row = 0;
+    const request = async (): Promise<void> => {
+      for (const statement of [`INSERT INTO sales.loaded VALUES (${++row})`, allRowsOf('sales.loaded')])
+        await sql(statement).catch(error => failures.push(`${error}`));
+      const answer = await streamLoad(`${cluster.host(row % 3).address}:8030`, 'sales.loaded', `${++row}`);
+      if (answer !== 'Success') failures.push(answer);
+    };
+
+    await request();
+    let isOver = false;
+    const requesting = (async () => {
+      while (!isOver) await request().then(() => sleep(500));
+    })();
+    await work().finally(() => {
+      isOver = true;
+    });
+    await requesting;
+    await request();
+    return failures;
+  }
+
   it(`${PREVIOUS_VERSION} creates the repository, deploys, and backs up a table`, async () => {
     const source = mkdtempSync(join(tmpdir(), 'starrocks-ha-source-'));
     unpackRelease(PREVIOUS_VERSION, source);
@@ -46,12 +83,7 @@ function story(): void {
     await succeeds(['init', '--name', 'lab', '--hosts', hosts, '--yes'], source).finally(() =>
       rmSync(source, { recursive: true }),
     );
-    writeFileSync(
-      join(cluster.project.folder, 'cluster.yaml'),
-      clusterYaml(cluster, { version, more: { backup: s3.backup } }),
-    );
-    await succeeds(['compile']);
-    cluster.project.commit('Our cluster');
+    await declare({ password: 'default', firewall: 'default' });
     await succeeds(['deploy', '--yes']);
     await cluster.client();
     await sql(PATIENT_PLANNER);
@@ -61,19 +93,44 @@ function story(): void {
     await succeeds(['backup']);
   });
 
-  it('the update and its deploy restart no node, and leave nothing to do', async () => {
+  it('the update asks for two decisions, restarts no node, and fails no request of an outside client', async () => {
+    await sql('CREATE TABLE IF NOT EXISTS sales.loaded (id BIGINT) PROPERTIES ("replication_num" = "3")');
     const before = await cluster.containers();
-    await succeeds(['update', resolve('.'), '--yes']);
-    expect(await succeeds(['--version'])).toContain(VERSION);
-    cluster.project.commit('Update');
-    await succeeds(['deploy', '--yes']);
-    await succeeds(['plan']);
-    expect([before.length, await cluster.containers()]).toEqual([6, before]);
+    const isOpen = (port: number) => takesConnection(cluster.host(1).address, port);
+
+    const failures = await failuresDuring(async () => {
+      await succeeds(['update', resolve('.'), '--yes']);
+      expect(await succeeds(['--version'])).toContain(VERSION);
+      cluster.project.commit('Update');
+
+      const { folder, env } = cluster.project;
+      const run = (...words: string[]) => outputIn({ folder, env, bundle: join(folder, PROGRAM) }, words);
+      const deploy = await run('deploy', '--yes');
+      expect([deploy.exitCode, await isOpen(9020), await isOpen(9050)], deploy.stdall).toEqual([2, false, false]);
+
+      expect(await streamLoad(`${cluster.host(0).address}:8030`, 'sales.loaded', '0')).toBe('Success');
+      const drift = await run('drift');
+      const said = drift.stdall.replace(/\s+/g, ' ');
+      expect(drift.exitCode, said).toBe(2);
+      for (const text of [
+        `${outsider} (8040)`,
+        `firewall: { allow: [${outsider}] }`,
+        'firewall: false',
+        'password: false',
+      ])
+        expect(said).toContain(text);
+
+      await declare({ password: false, firewall: { allow: [outsider] } });
+      await succeeds(['deploy', '--yes']);
+      await succeeds(['plan']);
+    });
+
+    expect([failures, before.length, await cluster.containers()]).toEqual([[], 6, before]);
     await cluster.expectAllRows();
   });
 
   it('the history shows the first deploy', async () => {
-    expect((await succeeds(['history'])).match(/deploy: changed/g)).toHaveLength(2);
+    expect((await succeeds(['history'])).match(/deploy: (changed|differs)/g)).toHaveLength(3);
     expect(await succeeds(['history', '--details'])).toContain('bootstrap the cluster');
   });
 

@@ -17,10 +17,13 @@ const IDS = Array.from({ length: 20 }, (_, at) => at + 1);
 describeInLab('a short life', () => {
   let cluster: LabCluster;
   let s3: BackupBucket;
+  /** This computer watches the BEs' ports. */
+  let firewall: { allow: string[] };
 
   inOwnLab({ machines: 3, version: older, next: newer }, async (made, lab) => {
     [cluster, s3] = [made, await startBackupBucket(lab)];
     cluster.project.env = s3.env;
+    firewall = { allow: [lab.subnet.replace('.0/24', '.1')] };
   });
 
   afterAll(() => s3?.stop());
@@ -32,7 +35,7 @@ describeInLab('a short life', () => {
       .sort((one, other) => one - other);
 
   async function deploy(version: string): Promise<void> {
-    cluster.declare({ version, more: { backup: s3.backup } });
+    cluster.declare({ version, firewall, more: { backup: s3.backup } });
     await cluster.deploy();
     await expectRelease(cluster, version);
   }

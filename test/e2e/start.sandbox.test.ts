@@ -128,7 +128,7 @@ describe('npm start', () => {
     for (const row of backends) expect(row).toMatchObject({ BackendId: expect.stringMatching(/^\d+$/), Alive: 'true' });
     const [first, second] = program.said.split('2. One more machine');
     expect(first).toContain(asDeclaredOn(3));
-    expect(second).toContain(deployedOn('sandbox', 1, 4));
+    expect(second).toContain(deployedOn('sandbox', 4, 4));
     await expect.poll(left).toEqual([]);
   });
 

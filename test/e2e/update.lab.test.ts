@@ -80,7 +80,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   it("the old starrocks-ha release deploys a cluster from a repository that also has the user's own files", async () => {
     writeFileSync(join(folder, '.github/workflows/ci.yml'), 'name: ours\n');
     appendFileSync(join(folder, 'README.md'), '\n## Our on-call rota\n');
-    await declare({ password: 'default' });
+    await declare({ password: 'default', firewall: 'default' });
     await succeeds('npm', 'run', '-s', 'deploy');
     await cluster.client();
     before = await cluster.containers();
@@ -102,10 +102,11 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     expect(readFileSync(join(folder, 'README.md'), 'utf8')).toContain('## Our on-call rota');
   });
 
-  it("the first deploy after the update asks for a decision on root's password, and no deploy restarts a node", async () => {
+  it("the first deploy after the update asks for the decisions on root's password and the ports, and no deploy restarts a node", async () => {
     const undecided = await run('npm', 'run', '-s', 'deploy');
     expect(undecided).toEqual({ code: 2, said: expect.stringContaining('root has no password') });
-    await declare({ password: false });
+    expect(undecided.said).toContain('`firewall: true`');
+    await declare({ password: false, firewall: true });
     await succeeds('npm', 'run', '-s', 'deploy');
     expect(await cluster.containers()).toEqual(before);
     await succeeds('npm', 'run', '-s', 'plan');

@@ -27,6 +27,7 @@ const ANSWERS = {
   'own fingerprints': 'yes',
   'SSH user [': '',
   'Folder for the data': '/data',
+  'Who loads data?': '',
   'Make these changes': 'n',
   '[Y/n]': 'y',
   '[y/N]': 'y',

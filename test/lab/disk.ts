@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { chmod, chown, copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { LOAD_FILTER_LINE } from '#deploy/planner/world/firewall/filter-advice.ts';
 import type { Machine } from './host.ts';
 
 export interface DiskContents {
@@ -95,6 +96,8 @@ async function filesOf(machine: Machine, contents: DiskContents): Promise<Readon
     'etc/ssh/sshd_config': text(sshdConfig),
     'etc/ssh/lab_authorized_keys': text(`${contents.authorizedKey}\n`),
     'etc/docker/daemon.json': text(JSON.stringify(daemon)),
+    // The hosts have no systemd, which would load their packet filters at a boot.
+    'etc/default/docker': text(`${LOAD_FILTER_LINE}\n`),
     [systemctl.slice(1)]: text(reboots, 0o755),
     'usr/local/sbin/lab-dockerd': text(await readFile(join(import.meta.dirname, 'lab-dockerd.sh'), 'utf8'), 0o755),
   };

@@ -6,6 +6,8 @@ pid_file=/run/docker.pid
 log=/var/log/lab-dockerd.log
 
 start() {
+  # shellcheck source=/dev/null
+  [ ! -e /etc/default/docker ] || . /etc/default/docker
   setsid dockerd </dev/null >>"$log" 2>&1 &
   dockerd=$!
   until docker version >/dev/null 2>&1; do

@@ -26,6 +26,7 @@ import { makeBare, programsOfChanges } from './bare-machine.ts';
 import { killGroup } from './docker/container.ts';
 import { Engine } from './docker/engine.ts';
 import { keyPair } from './key-pair.ts';
+import { playPacketFilter } from './packet-filter.ts';
 import { SshServer, type Tap } from './ssh-server.ts';
 
 type Environment = Readonly<Record<string, string>>;
@@ -284,6 +285,7 @@ export class Sandbox {
     if (this.#options.hidesOthers) writeFileSync(join(bin, 'grep'), HIDES_OTHERS, { mode: 0o755 });
     // Programs of this machine that forbid a reboot forbid none there.
     writeFileSync(join(bin, 'systemd-inhibit'), '#!/bin/sh\necho No inhibitors.\n', { mode: 0o755 });
+    playPacketFilter(folder, bin);
     if (this.#options.named) this.#knowNames(folder, bin);
     const changes = programsOfChanges(folder);
     if (this.#options.bare) {
@@ -394,6 +396,7 @@ export class Sandbox {
 starrocks: { version: ${this.#version}, password: false }
 master_host: ${named[0]?.address}
 defaults: { resources: { memory: 2G, fe_heap: 512M }${this.#ports()} }
+firewall: false
 ${policy}hosts:
 ${entries.join('\n')}
 `;

@@ -18,7 +18,7 @@ import { createLiveProgressView, createLogProgressView, type ProgressView } from
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { runResultSentence } from '#deploy/report/verdict.ts';
 import { trackProgress } from '#deploy/run/waits/track-progress.ts';
-import { withStarrocks } from '../e2e/cluster-yaml.ts';
+import { withoutFirewallLine, withStarrocks } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { freePlace, Sandbox } from './sandbox.ts';
 
@@ -79,7 +79,7 @@ async function deploy(project: Project): Promise<RunReport> {
 }
 
 async function play(sandbox: Sandbox, project: Project): Promise<void> {
-  const clusterYaml = () => withStarrocks(sandbox.clusterYaml(), { password: 'default' });
+  const clusterYaml = () => withStarrocks(withoutFirewallLine(sandbox.clusterYaml()), { password: 'default' });
   heading('cluster.yaml: three machines');
   write(
     clusterYaml()

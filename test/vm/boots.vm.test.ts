@@ -72,6 +72,7 @@ it("a bare Debian 13 becomes the README's first cluster", async () => {
     'own fingerprint': 'yes',
     'SSH user [root]': 'admin',
     'Folder for the data': '/data/starrocks',
+    'Who loads data?': '',
     'Write them?': '',
   };
   await succeeds(['init', 'analytics'], answers, home);

@@ -21,9 +21,14 @@ describe('a range of hosts', () => {
 
 it('each default that the manual prints as `none` or `all` compiles', () => {
   const keys = schemaKeys().filter(key => key.default === 'none' || key.default === 'all');
-  expect(keys.map(({ name }) => name)).toEqual(['databases', 'scratch_tables', 'accept_warnings']);
+  expect(keys.map(({ name }) => name)).toEqual(['databases', 'scratch_tables', 'open', 'allow', 'accept_warnings']);
   const said = ['databases: all', 'scratch_tables: none'].flatMap(line =>
-    diagnose(`${withBackup(line)}accept_warnings: none\n`.replace('3.3.18', '4.1.8')),
+    diagnose(
+      `${withBackup(line)}accept_warnings: none\nfirewall: { allow: none }\nmonitoring: { host: 192.168.1.10, open: none }\n`.replace(
+        '3.3.18',
+        '4.1.8',
+      ),
+    ),
   );
   expect(said.filter(line => / [EW]_/.test(line))).toEqual([]);
 });

@@ -77,6 +77,9 @@ plan:
     E_OTHER_STORAGE:
       means: "`cluster.yaml` names another bucket, or changes between a bucket and BEs."
       do: "Put the old `shared_data` back, or bootstrap a new cluster."
+    E_FIREWALL_WAITS:
+      means: "The first packet filter, or a new machine, waits for a machine that the deploy cannot reach."
+      do: "Bring that machine back, or end its maintenance."
     E_OUTAGE:
       means: "A step would make the cluster, or some of its data, unavailable."
       do: "Add machines, or accept that with `allow_outage: true`."
@@ -174,6 +177,9 @@ machines:
       means: "A firewall or a missing route blocks connections between the nodes."
       do: "Open the ports that `generated/README.md` lists, or run `starrocks-ha doctor --fix`."
       also: D_BLOCKED
+    E_FIREWALL:
+      means: "A machine cannot have a packet filter."
+      do: "Install what the hint names, or leave the ports open with `firewall: false`."
     E_CLOCK:
       means: "The clocks of two machines differ. FEs refuse each other beyond 5 s."
       do: "Start an NTP client, and set the clock."
@@ -642,6 +648,9 @@ cluster-yaml:
     E_CLIENTS_ADDRESS:
       means: "The virtual IP in `clients.address` cannot move between these hosts."
       do: "Write a free IP address in their network, without a port."
+    E_FIREWALL_ALLOW:
+      means: "An entry of `firewall.allow` is neither an IP address nor a range."
+      do: "Write an address such as `10.0.5.7`, or a range such as `10.0.5.0/24`."
     E_CLIENTS_HOST:
       means: "`clients.hosts` names something that is not a host."
       do: "Write addresses from `hosts`."

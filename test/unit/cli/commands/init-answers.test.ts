@@ -43,11 +43,15 @@ it("`init --cluster` tries the first cluster's SSH port, and says what follows f
       fingerprints: '',
       'SSH user': '',
       'Folder for the data': '',
+      'Who loads data?': '10.0.5.0/24, 10.0.6.7',
       'Write this file?': '',
     });
     expect([code, text]).toEqual([0, expect.stringContaining('no host key is saved')]);
     expect(text).not.toContain('cannot log in');
     expect(readFileSync(join(home, 'clusters/staging/cluster.yaml'), 'utf8')).toContain(`port: ${sshPort}`);
+    expect(readFileSync(join(home, 'clusters/staging/cluster.yaml'), 'utf8')).toMatch(
+      /allow:\s+- 10.0.5.0\/24\s+- 10.0.6.7/,
+    );
   } finally {
     await sandbox.stop();
   }

@@ -55,7 +55,9 @@ describe('cluster.json', () => {
   }
 
   it('is refused if any key is missing or has the wrong type', () => {
-    const whole = JSON.parse(textOf(cluster({ hosts: cluster().hosts.slice(0, 1), password_by_default: false })));
+    const whole = JSON.parse(
+      textOf(cluster({ hosts: cluster().hosts.slice(0, 1), password_by_default: false, firewall: null })),
+    );
     const paths = [...pathsOf(whole)];
     expect(paths.length).toBeGreaterThan(100);
     for (const path of paths) {

@@ -29,6 +29,7 @@ describe('compile', () => {
       'cluster.json',
       'digests.txt',
       'README.md',
+      'firewall.nft',
       'monitoring/prometheus.yml',
       'monitoring/targets.yml',
       'monitoring/alerts.yml',

@@ -219,7 +219,7 @@ describe('adding a host', () => {
     const after = emitCluster(cluster({ hosts: [...cluster().hosts, host('192.168.1.13')] })).files;
     const touched = [...after].filter(([path, { text }]) => before.get(path)?.text !== text).map(([path]) => path);
     const others = touched.filter(path => !path.startsWith('hosts/192.168.1.13/')).sort();
-    expect(others).toEqual(['README.md', 'cluster.json', 'digests.txt', 'monitoring/targets.yml']);
+    expect(others).toEqual(['README.md', 'cluster.json', 'digests.txt', 'firewall.nft', 'monitoring/targets.yml']);
     expect(touched.length - others.length).toBe(10);
   });
 

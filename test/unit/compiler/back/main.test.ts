@@ -45,6 +45,7 @@ describe('npm run compile', () => {
   + README.md
   + cluster.json
   + digests.txt
+  + firewall.nft
   + hosts/192.168.1.10/ (10 files)
   + hosts/192.168.1.11/ (10 files)
   + monitoring/ (5 files)
@@ -66,11 +67,12 @@ compiled for 2 machines of analytics
   it('lists the added and the removed machines', () => {
     project.run();
     project.hosts(['192.168.1.10', '192.168.1.12']);
-    expect(project.run().stdout.split('\n').slice(0, 7)).toEqual([
+    expect(project.run().stdout.split('\n').slice(0, 8)).toEqual([
       'generated:',
       '  ~ README.md',
       '  ~ cluster.json',
       '  ~ digests.txt',
+      '  ~ firewall.nft',
       '  - hosts/192.168.1.11/ (10 files)',
       '  + hosts/192.168.1.12/ (10 files)',
       '  ~ monitoring/targets.yml',
@@ -234,7 +236,7 @@ describe('npm run compile -- --check', () => {
   it('exits with 2 and reports every file as stale if generated/ does not exist', () => {
     const { code, stdout } = project.run(['--check']);
     expect(code).toBe(2);
-    expect(stdout).toContain('generated is stale: 30 files.');
+    expect(stdout).toContain('generated is stale: 31 files.');
     expect(tree()).toBeNull();
   });
 });

@@ -79,7 +79,7 @@ describe('comparing generated/ with a fresh compile', () => {
 
   it('treats no host file as compiler output if the previous cluster.json is missing or malformed', () => {
     const always = [...before.keys()].filter(path => !path.startsWith('hosts/'));
-    expect(always).toHaveLength(10);
+    expect(always).toHaveLength(11);
     expect([...filesOfLastCompile('{"hosts":[{"address":1,"files":"all"},null]}').keys()]).toEqual(always);
     expect([...filesOfLastCompile('no JSON').keys()]).toEqual(always);
     expect([...filesOfLastCompile(null).keys()]).toEqual([]);

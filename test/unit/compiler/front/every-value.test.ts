@@ -37,7 +37,7 @@ const formsOf: Readonly<Record<string, Forms>> = {
   name: value => [value.toUpperCase(), `"${value}. "`, `${value};`],
   label: value => [value.replace(':', '='), `"${value.replace(':', ': ')}"`, value.toUpperCase()],
   ...Object.fromEntries(
-    ['cpuset', 'owner', 'registry', 'servers'].map(kind => [
+    ['cpuset', 'network', 'owner', 'registry', 'servers'].map(kind => [
       kind,
       value => [`" ${value}"`, `"${value},"`, `${value};`],
     ]),

@@ -69,6 +69,7 @@ describe('the JSON schema of cluster.yaml', () => {
       'shared_data',
       'backup',
       'monitoring',
+      'firewall',
       'clients',
       'kafka_host',
       'allow_outage',

@@ -100,7 +100,6 @@ test('importing over SQL alone gives a cluster.yaml that compiles, with notes on
   expect(body(clusterYaml)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
-  password: false
 master_host: 10.0.0.11
 defaults:
   be:

@@ -278,6 +278,11 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     ...(['fail', 'query_port 9030 of starrocks-fe on 10.0.0.1 is in use by mysqld (9).', 'Stop that program'] as const),
   ],
   [
+    'can have a packet filter',
+    { machine: { network: { addresses: [], connected: [], obstacle: 'no-program' } } },
+    ...(['fail', '10.0.0.1 has neither nft nor iptables.', 'Install the package nftables'] as const),
+  ],
+  [
     'ports are not given to clients',
     { facts: { client_ports: '9000\t65535', reserved_ports: '9020-9050,9061' } },
     ...(['warn', '9060, 9070', "'net.ipv4.ip_local_reserved_ports = 9020-9050,9061,"] as const),

@@ -26,7 +26,7 @@ describe('the plan comment on a pull request', () => {
 
   it('lists the steps in order, with the nodes that are down and the replicas that remain', () => {
     expect(text).toContain(
-      '| 3 | **restart 3 BEs, one at a time**<br>load&#95;process&#95;max&#95;memory&#95;limit&#95;percent = 5 | 192.168.1.10&#8288;–&#8288;12 | 1 BE away, 2 of 3 replicas left<br>',
+      '| 4 | **restart 3 BEs, one at a time**<br>load&#95;process&#95;max&#95;memory&#95;limit&#95;percent = 5 | 192.168.1.10&#8288;–&#8288;12 | 1 BE away, 2 of 3 replicas left<br>',
     );
     expect(text).not.toContain('upload the files');
   });

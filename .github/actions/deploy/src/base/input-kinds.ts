@@ -1,5 +1,7 @@
 /** The kinds of values that options of commands and inputs of the Action take. They use the readers of cluster.yaml. */
+
 import { looksLikeMistypedAddress, MISTYPED_ADDRESS_HINT, shortIpv6 } from '#compiler/contract/address.ts';
+import { parseNetwork } from '#compiler/contract/network.ts';
 import { parseIpAddress, parseMachineAddress } from '#compiler/forms/address.ts';
 import { parseAsSchemaValue } from '#compiler/forms/clean-value.ts';
 import { normalizeValueOfKind, parseDurationMs, trimQuotesAndSeparators } from '#compiler/forms/value-kinds.ts';
@@ -102,6 +104,12 @@ const KINDS = {
     hint: MISTYPED_ADDRESS_HINT,
     parseValue: text => (looksLikeMistypedAddress(text) ? parseIpAddress(text) : text),
     splitList: splitMachineList,
+  },
+  networks: {
+    description: 'an IP address or a range',
+    hint: 'Write addresses such as 10.0.5.7, or ranges such as 10.0.5.0/24.',
+    parseValue: text => (parseNetwork(text)?.isExact ? text : undefined),
+    splitList,
   },
   addresses: {
     description: 'the address of a machine',

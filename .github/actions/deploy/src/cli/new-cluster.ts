@@ -7,7 +7,7 @@ import { localCommand, quoteCommand } from '#compiler/diagnostics/command-text.t
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';
-import { splitMachineList } from '../base/input-kinds.ts';
+import { readInputValue, splitMachineList } from '../base/input-kinds.ts';
 import { splitList } from '../base/split-list.ts';
 import type { NewClusterSettings } from '../features/install/owner-files.ts';
 import {
@@ -36,6 +36,8 @@ export interface NewClusterOptions {
   readonly sshPort?: number;
   /** Folder on the machines for StarRocks and its data. */
   readonly data?: string;
+  /** The entries of `firewall.allow`, with commas between them. */
+  readonly allow?: string;
 }
 
 /** A person's answers about a cluster that does not exist yet. */
@@ -79,6 +81,7 @@ export async function askForNewCluster(
         ...common,
         ...sshSettings(sshUser ?? 'root', sshPort ?? 22),
         ...deployDirSetting(data ?? DEFAULT_DATA_FOLDER),
+        ...firewallSetting(options.allow ?? ''),
       },
       hostKeys: [],
     };
@@ -106,6 +109,7 @@ export async function askForNewCluster(
       ...sshSettings(user, port),
       ...(ownPorts.length > 0 && { sshPorts: Object.fromEntries(ownPorts) }),
       ...deployDirSetting(data ?? (await askDataFolder(probe))),
+      ...firewallSetting(options.allow ?? (await askWhoLoads())),
     },
     hostKeys,
   };
@@ -119,13 +123,14 @@ export const givenFlags = ({
   sshUser,
   sshPort,
   data,
+  allow,
 }: NewClusterOptions): [flag: string, value: string][] =>
-  Object.entries({ name, hosts, version, 'ssh-user': sshUser, 'ssh-port': sshPort, data })
+  Object.entries({ name, hosts, version, 'ssh-user': sshUser, 'ssh-port': sshPort, data, allow })
     .filter(([, value]) => value !== undefined)
     .map(([option, value]) => [`--${option}`, String(value)]);
 
 /** Returns the options of `init` that give these answers again. */
-export const optionsForAnswers = ({ name, hosts, version, ssh, deploy_dir }: NewClusterSettings): string =>
+export const optionsForAnswers = ({ name, hosts, version, ssh, deploy_dir, firewall }: NewClusterSettings): string =>
   givenFlags({
     name,
     hosts: hosts.join(),
@@ -133,6 +138,7 @@ export const optionsForAnswers = ({ name, hosts, version, ssh, deploy_dir }: New
     sshUser: ssh?.user ?? 'root',
     ...(ssh?.port !== undefined && { sshPort: ssh.port }),
     data: deploy_dir ?? DEFAULT_DATA_FOLDER,
+    ...(firewall !== undefined && { allow: firewall.allow.join() }),
   })
     .map(words => localCommand(...words))
     .join(' ');
@@ -275,6 +281,32 @@ function sshSettings(user: string, port: number): Pick<NewClusterSettings, 'ssh'
 
 const deployDirSetting = (data: string): Pick<NewClusterSettings, 'deploy_dir'> =>
   data === DEFAULT_DATA_FOLDER ? {} : { deploy_dir: data };
+
+const firewallSetting = (allow: string): Pick<NewClusterSettings, 'firewall'> =>
+  allow === '' ? {} : { firewall: { allow: splitList(allow) } };
+
+/** Returns the addresses and ranges that the person types, with commas between them; '' for none. */
+async function askWhoLoads(): Promise<string> {
+  printNotice(
+    'Other computers can use SQL. For Stream Load and readers such as Spark, the packet filter must admit them.',
+  );
+
+  for (;;) {
+    const answer = await askWithDefault(
+      'Who loads data? Addresses, or ranges such as 10.0.5.0/24',
+      '--allow',
+      'nobody',
+    );
+    if (answer === 'nobody') return '';
+
+    try {
+      return readInputValue('networks', answer, 'Who loads data');
+    } catch (error) {
+      if (!(error instanceof DeployError)) throw error;
+      printNotice(`${error.message} ${error.problem.hint}`);
+    }
+  }
+}
 
 function printAccessProblems(user: string, hosts: readonly string[], { factsByAddress }: NewMachinesProbe): void {
   if (factsByAddress.size === 0) {

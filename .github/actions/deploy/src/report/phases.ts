@@ -185,6 +185,7 @@ const ACTION_PHRASES: Partial<Record<StepAction, string>> = {
   undrain: 'cancel the drain of',
   convert: 'take out, to change the role,',
   refresh: 'refresh files on',
+  filter: 'set the packet filter on',
   set: 'change settings live on',
   aside: 'move the metadata aside on',
   command: 'run your command on',

@@ -14,6 +14,7 @@ import { availabilityImpactPerWave } from '../planner/plan/impact.ts';
 import { makePlan } from '../planner/plan/plan.ts';
 import { expectedSecondsIn, planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
+import { describeWayOfLoads } from '../planner/review/packet-filters.ts';
 import { requestedStops } from '../planner/rules/nodes/repair.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { needsDecision } from '../planner/verify/deviation.ts';
@@ -139,6 +140,7 @@ export function buildRunReport(
     advice: [
       ...(state.world?.bucket?.untested ? [state.world.bucket.untested] : []),
       ...openRootAdvice(options, state),
+      ...(hasBootstrapped(state) ? describeWayOfLoads(cluster) : []),
       ...state.advice,
       ...adoptedContainerAdvice(options, state.world),
       ...(VERB_DESCRIPTIONS[options.mode].mentionsNewerPatches === true
@@ -157,6 +159,9 @@ export function buildRunReport(
     counters: options.counters?.() ?? {},
   };
 }
+
+const hasBootstrapped = ({ records, problems }: RunState): boolean =>
+  problems.length === 0 && records.some(({ step }) => step.action === 'found');
 
 const unhealthyNodeKeys = (desired: ClusterJson, world: World): string[] =>
   unhealthyNodes(readOnlyView(desired, world)).flatMap(node => (wasNodeNeverDeployed(node) ? [] : node.key));

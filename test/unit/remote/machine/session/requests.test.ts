@@ -16,6 +16,7 @@ const FIELDS = {
   record: {},
   switches: null,
   guard: null,
+  filter: null,
   setting_names: [],
   folders: [],
   copies: [],

@@ -70,6 +70,7 @@ export const INIT_COMMAND: CommandDefinition = {
       .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`')
       .option('--ssh-port <port>', 'SSH port of the machines')
       .option('--data <path>', 'folder on the machines for StarRocks and its data')
+      .option('--allow <networks>', 'addresses and ranges of the computers that load data, separated by commas')
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>

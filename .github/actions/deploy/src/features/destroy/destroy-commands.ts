@@ -4,6 +4,7 @@ import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { BOOT_FILES, BOOT_UNITS } from '../../planner/conditions/boot-units.ts';
 import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../../planner/world/disks/filled-folders.ts';
 import { isInDeployDir } from '../../planner/world/disks/written-folders.ts';
+import { REMOVE_FILTER_LINE } from '../../planner/world/firewall/filter-advice.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
 import { selectHostsByAddress } from '../../run/inputs/chosen-hosts.ts';
 
@@ -164,6 +165,8 @@ function commandsOfHost({ cluster }: ClusterJson, host: CompiledHost): string[] 
     `env -u COMPOSE_FILE -u COMPOSE_PROJECT_NAME docker compose --project-directory ${shellQuote(host.deploy_dir)} down`,
     // Compose does not know adopted containers.
     "[ ! -s state/adopted ] || cut -d ' ' -f 2 state/adopted | xargs docker rm -f",
+    // A machine without nodes of this cluster may have the filter of another one.
+    ...(services.length > 0 ? [REMOVE_FILTER_LINE] : []),
     FUNCTIONS,
     ...filledFoldersOf(host).flatMap(folder => removeFolderCommands(host, folder)),
     ...removeDeployDirCommands(host),

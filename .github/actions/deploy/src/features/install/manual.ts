@@ -28,6 +28,7 @@ import disasterRecovery from '../../../docs/disaster-recovery.md';
 import disks from '../../../docs/disks.md';
 import examples from '../../../docs/examples.md';
 import figures from '../../../docs/figures.md';
+import firewall from '../../../docs/firewall.md';
 import git from '../../../docs/git.md';
 import github from '../../../docs/github.md';
 import healthChecks from '../../../docs/health-checks.md';
@@ -140,6 +141,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'runners.md': runners,
   'schedules.md': schedules,
   'security.md': security,
+  'firewall.md': firewall,
   'settings.md': settings,
   'several-clusters.md': severalClusters,
   'sizing.md': sizing,

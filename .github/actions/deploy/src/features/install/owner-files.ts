@@ -22,6 +22,8 @@ export interface NewClusterSettings {
   readonly ssh?: { readonly user?: string; readonly sudo?: true; readonly port?: number };
   /** The folder for StarRocks and its data, where it is not the default. */
   readonly deploy_dir?: string;
+  /** The computers that load data, if there are any. */
+  readonly firewall?: { readonly allow: readonly string[] };
 }
 
 /** Returns the YAML comment lines that tell editors where the JSON schema of cluster.yaml is. */
@@ -36,6 +38,7 @@ export function newClusterYaml({
   version,
   ssh,
   deploy_dir,
+  firewall,
 }: NewClusterSettings): string {
   const [first] = hosts;
   const policy = hosts.length < 3 ? { default_replication_num: hosts.length } : {};
@@ -46,6 +49,7 @@ export function newClusterYaml({
     starrocks: { version, password: true },
     master_host: first,
     ...policy,
+    firewall: firewall ?? true,
     ...(Object.keys(defaults).length > 0 && { defaults }),
     hosts: hosts.map(address => {
       const ownSsh = {

@@ -65,7 +65,7 @@ export function importRunningCluster(
     headerComment: `Imported from the cluster at ${cluster.answering_fe}.`,
     name,
     version: release,
-    ...(cluster.user === 'root' && { hasPassword: !cluster.logs_in_without_password }),
+    hasPassword: cluster.user === 'root' && !cluster.logs_in_without_password,
     master_host: founderAddress(cluster),
     replicas: storage === null ? replicasOf(cluster) : undefined,
     fe_ports: portsOfFes(cluster),

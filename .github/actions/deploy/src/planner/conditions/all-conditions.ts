@@ -10,6 +10,7 @@ import { NETWORK_CONDITIONS } from './network.ts';
 import { NEW_FOLDER_CONDITIONS } from './new-folders.ts';
 import { SURVIVES_REBOOT_CONDITIONS } from './next-boot.ts';
 import { OPEN_FOLDER_CONDITIONS } from './open-folders.ts';
+import { CAN_FILTER_PACKETS } from './packet-filter.ts';
 import { PORT_CONDITIONS } from './ports.ts';
 
 /** Everything that must be true of a machine. */
@@ -26,6 +27,7 @@ export const MACHINE_CONDITIONS: readonly MachineCondition[] = [
   CONTAINER_HOSTS_FILE_IS_CURRENT,
   ...NETWORK_CONDITIONS,
   ...PORT_CONDITIONS,
+  CAN_FILTER_PACKETS,
   ...SURVIVES_REBOOT_CONDITIONS,
   NODES_FOLLOW_THE_MACHINE,
 ];

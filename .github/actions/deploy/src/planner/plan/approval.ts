@@ -108,6 +108,7 @@ const approvalKey = ({ host, service, action, digest, outage }: ApprovedStep): s
 const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
   ...([
     'prepare',
+    'filter',
     'remember',
     'claim',
     'close',

@@ -9,6 +9,7 @@ import {
 import { copyBackendDataRule, renameOldDataFoldersRule } from '../rules/disks/move-data.ts';
 import { claimFoldersRule } from '../rules/disks/wrong-data.ts';
 import { loadsRule } from '../rules/loads/loads.ts';
+import { closePortsRule, narrowFiltersRule, postponeOpenPortsRule } from '../rules/machines/firewall.ts';
 import { updateBackendAddressesRule } from '../rules/machines/new-address.ts';
 import { uploadFilesAndPullImagesRule } from '../rules/machines/prepare.ts';
 import {
@@ -209,17 +210,19 @@ function startSoundNodesRule(view: ClusterView): PlannerDecision | null {
   const urgentStop = stopBackendThatLostDataRule(view);
   if (urgentStop !== null) return urgentStop;
 
-  // Files and images go to the machines only if a step follows.
-  const preparation = decision?.kind === 'wave' ? uploadFilesAndPullImagesRule(view) : null;
+  // Files, images and filters go to the machines only if a step follows.
+  const preparation = decision?.kind === 'wave' ? (uploadFilesAndPullImagesRule(view) ?? closePortsRule(view)) : null;
   return preparation ?? decision;
 }
 
-/** Refuses an unsafe run, and brings the files and images to the machines. */
+/** Refuses an unsafe run, and brings the files, images and packet filters to the machines. */
 const PREPARE: readonly Rule[] = [
   refuseUnsafeRunRule,
   restoreOverwrittenFilesRule,
   stopBackendThatLostDataRule,
   uploadFilesAndPullImagesRule,
+  closePortsRule,
+  postponeOpenPortsRule,
 ];
 
 /** Bootstraps a new cluster, or starts the followers of an existing one. All later phases need a leader. */
@@ -320,6 +323,7 @@ const FINISH: readonly Rule[] = [
   updateFilesOnNodelessMachinesRule,
   awaitProxiesAndMonitoringRule,
   removeUndeclaredProxiesAndMonitoringRule,
+  narrowFiltersRule,
   awaitDrainsRule,
 ];
 
@@ -331,6 +335,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   converge: DEPLOY_PHASES.flat(),
   restart: [
     refuseUnsafeRunRule,
+    closePortsRule,
     restartOneFullFrontendRule,
     awaitLeaderRule,
     unblacklistHealthyBackendsRule,
@@ -338,13 +343,14 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     replaceSkippedEntriesRule,
     restartSelectedNodesRule,
   ],
-  rejoin: [refuseRejoinRule, rejoinNodeRule, unblacklistHealthyBackendsRule, awaitCopiedTabletsRule],
+  rejoin: [refuseRejoinRule, closePortsRule, rejoinNodeRule, unblacklistHealthyBackendsRule, awaitCopiedTabletsRule],
   recover: [recoverRule],
   register: [
     refuseUnsafeRunRule,
     awaitLeaderRule,
     refuseNodesRegisteredByHostNameRule,
     refuseUncomparedBackendsRule,
+    closePortsRule,
     awaitFirstHeartbeatsRule,
     registerFrontendsRule,
     updateBackendAddressesRule,
@@ -354,6 +360,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   stop: [refuseUnsafeRunRule, stopSelectedNodesRule],
   start: [
     refuseUnsafeRunRule,
+    closePortsRule,
     restoreOverwrittenFilesRule,
     startExistingFeContainersRule,
     refuseQuorumWithoutContainersRule,
@@ -374,6 +381,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   reboot: [
     refuseUnsafeRunRule,
     refuseRebootRule,
+    closePortsRule,
     markMachinesForRebootRule,
     startRebootedFrontendsRule,
     awaitLeaderRule,

@@ -137,7 +137,7 @@ function startsSoundNodes({ waves, problems }: SimulatedRun): boolean {
     .map(({ action, operations }) => (operations.some(({ kind }) => kind === 'recreate') ? 'start' : action));
   return (
     actions.includes('start') &&
-    actions.every(action => ['prepare', 'aside', 'start'].includes(action) || LOAD_ACTIONS.has(action)) &&
+    actions.every(action => ['prepare', 'filter', 'aside', 'start'].includes(action) || LOAD_ACTIONS.has(action)) &&
     problems.every(({ blocks }) => blocks !== 'run')
   );
 }

@@ -24,6 +24,7 @@ export interface TimelineBar {
  */
 const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   prepare: 0,
+  filter: 1,
   found: 16,
   join: 20,
   add: 10,

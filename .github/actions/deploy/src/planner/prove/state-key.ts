@@ -1,8 +1,10 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
+import { sha256 } from '#compiler/emit/sha256.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import type { RunProgress } from '../world/cluster-view.ts';
 import type { BeData, FeData } from '../world/disks/node-data.ts';
+import type { InstalledFilter } from '../world/firewall/packet-filter.ts';
 import { listedLoads } from '../world/loads/load-jobs.ts';
 import { loadRecordOf } from '../world/loads/load-record.ts';
 import type { Container, ObservedMachine } from '../world/machines/observed-machine.ts';
@@ -184,6 +186,9 @@ const backendDataText = (data: BeData | undefined): string =>
     .map(String)
     .join('');
 
+const filterText = ({ filter: { machines, ...ports }, is_intact }: InstalledFilter): string =>
+  `${Number(is_intact)}${JSON.stringify(ports)}${cachedText(machines, list => sha256(JSON.stringify(list)))}`;
+
 const machineText = ({
   containers,
   fe,
@@ -196,6 +201,7 @@ const machineText = ({
   disks,
   reboot_phase,
   open_folders = [],
+  packet_filter,
 }: ObservedMachine): string =>
   [
     containers.map(containerText).join(','),
@@ -209,4 +215,5 @@ const machineText = ({
     disks.filter(disk => disk.free_bytes === 0).length,
     reboot_phase,
     open_folders.length,
+    packet_filter === undefined ? '' : filterText(packet_filter),
   ].join(' ');

@@ -1,6 +1,12 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
 import { hostNameDerivedFromIp, hostPort, splitHostFilePath } from '#compiler/contract/address.ts';
-import type { BastionAccess, BucketSettings, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type {
+  AuxiliaryService,
+  BastionAccess,
+  BucketSettings,
+  ClusterJson,
+  CompiledHost,
+} from '#compiler/contract/cluster-json.ts';
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
@@ -115,10 +121,10 @@ export function deploySettingChanges(base: ClusterJson | null, head: ClusterJson
     hosts: group.map(({ host }) => host.address),
   }));
 
-  const ofWholeCluster = changedValues(settingsOfCluster(base), settingsOfCluster(head)).map(change => ({
-    ...change,
-    hosts: [],
-  }));
+  const ofWholeCluster = [
+    ...changedValues(settingsOfCluster(base), settingsOfCluster(head)),
+    ...(monitoringToolsOf(head).length === 0 ? [] : changedValues(openTools(base), openTools(head))),
+  ].map(change => ({ ...change, hosts: [] }));
   return [...ofWholeCluster, ...ofHosts].map(change => ({
     ...change,
     dangerWarning: DANGERS[change.name]?.(change) ?? null,
@@ -138,6 +144,7 @@ const settingsOfCluster = ({
   skip_metadata_image,
   version,
   accept_warnings,
+  firewall,
   user,
   password_env,
   password_by_default,
@@ -151,12 +158,22 @@ const settingsOfCluster = ({
   restart_window: restart_window ?? NONE,
   skip_metadata_image: skip_metadata_image ? version : NONE,
   accept_warnings: accept_warnings?.join(', ') ?? NONE,
+  firewall: String(firewall !== undefined),
+  'firewall.allow': firewall?.allow.join(', ') || NONE,
   'starrocks.user': user ?? ROOT_USER,
   'starrocks.password': password_by_default ? BY_DEFAULT : (password_env ?? NONE),
   ...(login !== undefined && { 'images.login': `${login.user} with ${login.password_env} at ${login.registry}` }),
   ...(backup !== undefined && { backup: destinationText(backup) }),
   ...Object.fromEntries(Object.entries(timeouts).map(([name, seconds]) => [`timeouts.${name}`, `${seconds} s`])),
 });
+
+const monitoringToolsOf = ({ hosts }: ClusterJson): AuxiliaryService[] =>
+  hosts.flatMap(({ tools = [] }) => tools).filter(({ kind }) => kind !== 'haproxy' && kind !== 'keepalived');
+
+function openTools(cluster: ClusterJson): Values {
+  const kinds = monitoringToolsOf(cluster).flatMap(({ kind, local_address }) => (local_address ? [] : kind));
+  return { 'monitoring.open': kinds.toSorted().join(', ') || NONE };
+}
 
 /** Stands for a `starrocks.password` that cluster.yaml does not write. */
 const BY_DEFAULT = 'default';
@@ -222,6 +239,16 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
     newValue === 'true'
       ? 'allow_outage is switched on: a deploy then runs steps that make the cluster unavailable, instead of refusing them.'
       : null,
+  firewall: ({ newValue }) =>
+    newValue === 'false'
+      ? 'The packet filters are removed: everybody who reaches a machine can then read and change the data without a login.'
+      : null,
+  'firewall.allow': ({ oldValue, newValue }) =>
+    newValue === NONE ? null : `The ports without a login are open to ${newValue}; before: ${oldValue}.`,
+  'monitoring.open': ({ oldValue, newValue }) =>
+    newValue === NONE
+      ? `Other computers no longer reach ${oldValue}, except through an SSH tunnel. To keep them open, write \`open: [${oldValue}]\` under \`monitoring\`.`
+      : `Other computers reach ${newValue} without a login; before: ${oldValue}.`,
   restart_window: ({ oldValue }) =>
     oldValue === NONE
       ? null

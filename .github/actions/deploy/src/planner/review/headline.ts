@@ -26,6 +26,7 @@ import {
 import type { World } from '../world/world.ts';
 import type { DeploySettingChange } from './config-changes.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
+import { outdatedFilterDangers, withoutImpliedFilterSteps } from './packet-filters.ts';
 import { replicaDangers } from './replica-dangers.ts';
 import { unknownReleaseDangers } from './unknown-release.ts';
 
@@ -70,6 +71,9 @@ export function planHeadline(
     ...hostText('registers BEs with the new address', steps, 'readdress'),
     ...sqlTexts(steps),
     ...hostText('changes files on', besideNoTool, 'refresh'),
+    ...(added.length + removed.length > 0
+      ? []
+      : hostText('changes the packet filter on', withoutImpliedFilterSteps(steps), 'filter')),
     ...hostText('reboots', steps, 'reboot'),
     ...settingText(settings),
     ...(hostKeyChangeCount === 0 ? [] : ['changes which host keys are trusted']),
@@ -176,6 +180,7 @@ export function rolloutDangers(
     ...(progress === 'planned' ? doubtfulTagWarnings(view) : []),
     ...lostSettings(view, steps),
     ...replicaDangers(view, steps),
+    ...outdatedFilterDangers(view, steps),
   ];
 }
 

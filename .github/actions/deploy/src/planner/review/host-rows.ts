@@ -1,6 +1,7 @@
 import type { BeService, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { hasNoNodes, isComputeService, isProxy, openedPorts } from '../world/nodes/placement.ts';
 import { type Step, stepTitle } from '../world/step.ts';
+import { withoutImpliedFilterSteps } from './packet-filters.ts';
 
 type HostChange = 'new' | 'changed' | 'unchanged' | 'gone' | 'maintenance';
 
@@ -17,7 +18,8 @@ export interface HostTableRow {
   readonly stepClauses: readonly string[];
 }
 
-export function hostTableRows(base: ClusterJson | null, head: ClusterJson, steps: readonly Step[]): HostTableRow[] {
+export function hostTableRows(base: ClusterJson | null, head: ClusterJson, allSteps: readonly Step[]): HostTableRow[] {
+  const steps = withoutImpliedFilterSteps(allSteps);
   const addressesBefore = new Set(base?.hosts.map(({ address }) => address));
   const rows = head.hosts.map(host => {
     const clauses = stepClausesOf(steps, host.address);

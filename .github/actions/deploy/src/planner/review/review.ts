@@ -190,9 +190,10 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
   const plan = makeLockablePlan(head, world, FULL_DEPLOY);
 
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
-  // a problem. E_OUTAGE does not, because a person may allow the outage.
-  const problems = [...plan.problems, ...plan.postponed.filter(({ code }) => code !== 'E_OUTAGE')];
-  const postponed = plan.postponed.filter(({ code }) => code === 'E_OUTAGE');
+  // a problem. That does not hold for one that waits for a person, who may allow the outage, for example.
+  const waitsForPerson = ({ code }: Problem): boolean => ['E_OUTAGE', 'E_FIREWALL_WAITS'].includes(code);
+  const problems = [...plan.problems, ...plan.postponed.filter(change => !waitsForPerson(change))];
+  const postponed = plan.postponed.filter(waitsForPerson);
   const isAccepted = problems.length === 0;
 
   const impacts = availabilityImpactPerWave(head, plan);

@@ -80,9 +80,9 @@ function remainingAddresses(
   return new Set(addresses);
 }
 
-/** A data move that waits for a person's decision is no failure. All else that a run skips is broken. */
+/** A data move or a new machine that waits for a person is no failure. All else that a run skips is broken. */
 export const asSkipped = (refusal: Refusal): PostponedChange =>
-  refusal.code === 'E_DATA_MOVED' ? refusal : asFailingPostponedChange(refusal);
+  ['E_DATA_MOVED', 'E_FIREWALL_WAITS'].includes(refusal.code) ? refusal : asFailingPostponedChange(refusal);
 
 /**
  * Whether a deploy that skips some nodes may do more than start the others. That needs all of these:

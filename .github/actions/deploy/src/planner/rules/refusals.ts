@@ -56,6 +56,7 @@ import {
 import { unmovableDataProblems } from './disks/move-data.ts';
 import { foreignDataProblems, misplacedDataProblems } from './disks/wrong-data.ts';
 import { clonedMachineProblems } from './machines/clones.ts';
+import { unadmittedMachineProblems } from './machines/firewall.ts';
 import { addressChangeProblems } from './machines/new-address.ts';
 import { unfinishedRecoveryProblems } from './recovery/recover-refusals.ts';
 import { imageProblems } from './releases/image-refusals.ts';
@@ -414,6 +415,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     unknownMembers,
     movedFrontendPorts,
     missingFiles,
+    unadmittedMachineProblems,
     releaseProblems,
     skippedEntriesProblems,
     storageMismatchProblems,

@@ -32,6 +32,7 @@ export type DeviationKind =
   | 'health-unread'
   | SqlConfigDeviation['kind']
   | 'password-undecided'
+  | 'ports-undecided'
   | 'no-new-backup'
   | 'no-proven-backup';
 

@@ -41,6 +41,7 @@ import { overwrittenFileDeviations } from './adopted-deviations.ts';
 import type { Deviation } from './deviation.ts';
 import { drainDeviation } from './drains.ts';
 import { healthDeviations } from './health-deviations.ts';
+import { undecidedPortDeviations } from './open-ports.ts';
 import { undecidedPasswordDeviations } from './open-root.ts';
 import {
   blacklistDeviations,
@@ -116,6 +117,7 @@ function deviationsWithRows(
   const deviations = [
     ...clusterWideDeviations(view, rows),
     ...undecidedPasswordDeviations(desired, rows),
+    ...undecidedPortDeviations(view),
     ...heldBalanceDeviations(desired, world),
     ...blacklistDeviations(view),
     ...clusterIdDeviations(ownCluster, world, rows),

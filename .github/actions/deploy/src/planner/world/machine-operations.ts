@@ -7,6 +7,7 @@ import {
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './disks/data-moves.ts';
 import type { BeData, DataFolderCopy, FeState, ImageGuard, RecoveryPhase } from './disks/node-data.ts';
+import type { PacketFilter } from './firewall/packet-filter.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { loadRecordText, type StoredLoadRecord } from './loads/load-record.ts';
 import {
@@ -170,6 +171,14 @@ export const machineOperations = {
         file_hashes: { ...(only_paths !== undefined && machine.file_hashes), ...hashesByPath(files) },
       };
     },
+  }),
+  /** Replace the machine's packet filter at once, and for its later boots; null removes it. */
+  writeFilter: kind<{ readonly filter: PacketFilter | null }>({
+    nameInErrors: 'setting the packet filter',
+    machineAfter: ({ packet_filter: before, ...machine }, { filter }) =>
+      filter === null
+        ? machine
+        : { ...machine, packet_filter: { refused: [], seen: [], ...before, filter, is_intact: true } },
   }),
   /** Save the list of FEs in the machine's state/, where a starting node looks for the cluster. */
   writeState: kind<{ readonly peers: readonly string[] }>({

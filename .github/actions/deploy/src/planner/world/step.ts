@@ -53,6 +53,7 @@ const TITLES = {
   ...SQL_STEP_TITLES,
   aside: 'move the metadata on HOST aside',
   refresh: 'refresh files on HOST',
+  filter: 'set the packet filter on HOST',
   remember: 'save the list of FEs on HOST',
   claim: 'write an owner file into the storage folders of SERVICE on HOST',
   close: 'close the data folders on HOST to other accounts',
@@ -167,6 +168,8 @@ function specialTitle(action: StepAction, operation: Operation): string | null {
       return action === 'guard' && operation.guard === null
         ? 'delete the saved setting for metadata images on HOST'
         : null;
+    case 'writeFilter':
+      return operation.filter === null ? 'remove the packet filter on HOST' : null;
     case 'asideStorage':
       return action === 'wake' ? 'move the cache of SERVICE on HOST aside, and start it' : null;
     case 'retire':

@@ -5,6 +5,7 @@ import { diagnoseCluster } from '../../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../../diagnose/diagnosis.ts';
 import { probesForDiagnosis, probesForServiceLogs, unhealthyNodes } from '../../diagnose/evidence.ts';
 import { evaluatePreflight, probesForPreflightChecks } from '../../diagnose/machine-checks.ts';
+import { describePacketFilters } from '../../diagnose/packet-filters.ts';
 import { describeExit, probesForExits, recentlyExitedNodes } from '../../diagnose/recent-exits.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
@@ -69,7 +70,9 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
     ({ key }) => !diagnoses.some(({ node, code }) => node === key && code === 'D_CRASHES'),
   );
   const lastLines = await probeMachines(options, machines, probesForExits(exitedNodes));
-  updateRunState(state, { notes: exitedNodes.map(node => describeExit(view, node, lastLines)) });
+  updateRunState(state, {
+    notes: [...exitedNodes.map(node => describeExit(view, node, lastLines)), ...describePacketFilters(view)],
+  });
 }
 
 /** These codes stand for several causes each. The error of the login has seen which one it is. */

@@ -27,6 +27,7 @@ import type { Refusal } from '../../world/refusal.ts';
 import { qualifiedTableName } from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { giveUpLostDisksStep } from '../disks/lost-disks.ts';
+import { closePortsRule } from '../machines/firewall.ts';
 import { updateBackendAddressesRule } from '../machines/new-address.ts';
 import { awaitNodes } from '../nodes/start-nodes.ts';
 import { refusalsOfRun } from '../refusals.ts';
@@ -145,6 +146,7 @@ function stopOtherFrontends(view: ClusterView, survivor: FeNode): PlannerDecisio
 function continueRecovery(view: ClusterView, survivor: FeNode): PlannerDecision | null {
   const decisionForFrontends =
     refuseIfAnyProblems(whyRecoveryCannotGoOn(view, survivor)) ??
+    closePortsRule(view) ??
     stopOtherFrontends(view, survivor) ??
     startSurvivor(view, survivor) ??
     clearOtherFrontends(view, survivor);

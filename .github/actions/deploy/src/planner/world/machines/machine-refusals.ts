@@ -85,6 +85,7 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'stage':
     case 'pull':
     case 'askRelease':
+    case 'writeFilter':
     case 'writeState':
     case 'writeSwitches':
     case 'writeImageGuard':

@@ -1,6 +1,7 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FolderDisk } from '#compiler/health/health-check.ts';
 import type { BeData, DataFolderCopy, FeData, MisplacedFolder } from '../disks/node-data.ts';
+import type { InstalledFilter, MachineNetwork } from '../firewall/packet-filter.ts';
 import type { OpenRuns } from '../runs/open-runs.ts';
 
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
@@ -84,6 +85,10 @@ export interface ObservedMachine {
   /** Storage of each declared BE. */
   readonly be: Readonly<Partial<Record<ServiceName, BeData>>>;
   readonly listeners: readonly PortListener[];
+  /** Absent if no run has given the machine a packet filter. */
+  readonly packet_filter?: InstalledFilter;
+  /** Absent with `firewall: false`. */
+  readonly network?: MachineNetwork;
   /** The state of the virtual IP on this machine; absent if keepalived neither runs there nor was killed there. */
   readonly keepalived?: KeepalivedState;
   readonly disks: readonly Disk[];

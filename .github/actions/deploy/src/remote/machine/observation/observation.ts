@@ -27,6 +27,7 @@ import { lastWordsOf } from '../../ssh/last-words.ts';
 import { parseMisplacedFolders } from '../disks/folder-owners.ts';
 import openFoldersScript from '../disks/open-folders.sh';
 import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData, parseFormerDisks } from '../disks/stored-data.ts';
+import { parseFilterFacts } from '../firewall/observed-filter.ts';
 import { whyDockerIsUnfit } from '../machines/unfit-docker.ts';
 import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from '../nodes/adopted-files.ts';
 import {
@@ -160,6 +161,12 @@ export function parseObservedMachine(
     ...containerFields(facts, context),
     ...folderFields(facts, context),
     listeners: parsePortListeners(host, facts.text('listening'), facts.text('holders'), servicesByProcess),
+    ...parseFilterFacts(host, cluster, {
+      filter: facts.find('filter'),
+      addresses: facts.text('addresses'),
+      connected: facts.text('connected'),
+      obstacle: facts.find('no-filter'),
+    }),
     ...keepalivedOf(facts.text('keepalived')),
     ...diskFields(facts, host),
     memory_bytes: Number(memoryKib) * 1024,

@@ -729,6 +729,35 @@ report_listeners() {
   [ -z "$listening" ] || fact holders "$text"
 }
 
+# --- the packet filter. Tests set MACHINE_ROOT, and play a machine below that folder.
+
+has_program() { command -v "$1" >/dev/null 2>&1; }
+
+report_filter_obstacle() {
+  if ! has_program ip || ! has_program ss; then
+    fact no-filter no-iproute
+  elif ! has_program nft && ! has_program iptables-restore; then
+    fact no-filter no-program
+  elif [ ! -d "${MACHINE_ROOT-}/run/systemd/system" ]; then
+    grep -qs '^[^#]*firewall/filter.sh load' "${MACHINE_ROOT-}"/etc/default/docker "${MACHINE_ROOT-}"/etc/conf.d/docker || fact no-filter no-boot
+  fi
+}
+
+# report_packet_filter PORTS: also reports who is connected to these ports, unless the filter has closed them all
+report_packet_filter() {
+  report_filter_obstacle
+  ! has_program ip || fact addresses "$(ip -o address show scope global 2>/dev/null)"
+  filter=${MACHINE_ROOT-}/etc/starrocks-ha/firewall line=''
+  if [ -r "$filter/record.json" ]; then
+    line=$(head -n 1 "$filter/record.json")
+    fact filter "$line$line_end$({ cat "$filter/filter.sh" "$filter"/rules.* | sha256sum; timeout 5 sh "$filter/filter.sh" list; } 2>/dev/null)"
+  fi
+  case $line in *'"watched":[]'*) return ;; esac
+  ! has_program ss || fact connected "$(ss -tn state established 2>/dev/null | awk -v wanted="$1" '
+    { sub(/.*:/, "", $3); sub(/:[0-9]+$/, "", $4) }
+    index(wanted, " " $3 " ") && !told[$3, $4]++ { print $3, $4 }')"
+}
+
 # StarRocks may also run outside of this tool's containers.
 report_starrocks_processes() {
   found=$(grep -lE 'com\.starrocks\.StarRocksF[E]|/be/lib/starrocks_b[e]' /proc/[0-9]*/cmdline 2>/dev/null)
@@ -804,6 +833,7 @@ report_images "$images"
 report_disks "$@"
 report_misplaced_data "$missing_data" "$disk_table"
 report_listeners "$ports"
+report_packet_filter "$ports"
 report_starrocks_processes
 report_boot
 report_machine

@@ -1,5 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '../../../base/error.ts';
+import { OPEN_ALL_PORTS_TEXT } from '../../../planner/world/firewall/filter-advice.ts';
 import { DOCKER_DAEMON_DOWN } from '../nodes/docker-inspect.ts';
 
 interface Cause {
@@ -97,6 +98,12 @@ const PULL_CAUSES: readonly Cause[] = [
 
 /** Known error output of all other operations, with what a person can do about it; the first match counts. */
 const CAUSES: readonly Cause[] = [
+  {
+    errorPattern: /^E_FIREWALL/m,
+    code: 'E_FIREWALL',
+    message: host => `${host.address} cannot load its packet filter`,
+    hint: `The reason is below. Make nftables or iptables work there, and deploy again. Or ${OPEN_ALL_PORTS_TEXT}.`,
+  },
   {
     errorPattern: /^E_SWAP/m,
     code: 'E_SWAP',

@@ -10,6 +10,7 @@ import {
 import { clusterJsonDigest } from '../../../planner/world/deployed-state.ts';
 import type { DataMove } from '../../../planner/world/disks/data-moves.ts';
 import { filledFoldersOf } from '../../../planner/world/disks/filled-folders.ts';
+import { FILTER_FOLDER } from '../../../planner/world/firewall/filter-advice.ts';
 import { loadRecordText } from '../../../planner/world/loads/load-record.ts';
 import type { MachineOperation } from '../../../planner/world/machine-operations.ts';
 import type { DeployMarker, LockOwner } from '../../../planner/world/machines/observed-machine.ts';
@@ -19,6 +20,8 @@ import { UPGRADE_SETTING_NAMES } from '../../../planner/world/releases/upgrade-o
 import { nodeKey } from '../../../planner/world/world.ts';
 import leaveDataScript from '../disks/leave-data.sh';
 import moveDataScript from '../disks/move-data.sh';
+import { filterFiles } from '../firewall/filter-files.ts';
+import writeFilterScript from '../firewall/write-filter.sh';
 import rebootScript from '../machines/reboot.sh';
 import adoptScript from '../nodes/adopt.sh';
 import recreateScript from '../nodes/recreate.sh';
@@ -114,6 +117,7 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     marker: deployMarkerText(context),
     paths: only_paths ?? host.files.map(file => file.path),
   }),
+  writeFilter: ({ filter }) => ({ folder: FILTER_FOLDER, ...filterFiles(filter) }),
   writeState: ({ peers }, host) => ({ copies: peerListCopies(host).join('\n'), peers }),
   writeSwitches: ({ switches, unhealthy_tablets_before, reads_newer_journal }) => ({
     lines: [
@@ -286,6 +290,7 @@ const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind']
   reboot: rebootScript,
   runCommand: rebootScript,
   recreate: recreateScript,
+  writeFilter: writeFilterScript,
 };
 
 export const ON_DEMAND_SCRIPTS = [...new Set(Object.values(ON_DEMAND_SCRIPT_BY_KIND))];

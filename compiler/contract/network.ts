@@ -1,0 +1,38 @@
+import ipaddr from 'ipaddr.js';
+import { isIpv4, shortIpv6 } from './address.ts';
+
+/** An IP address, or a range of them such as `10.0.5.0/24`. */
+export interface Network {
+  /** The address as it is written, in its short form. */
+  readonly address: string;
+  /** The range that contains the address, or the address itself if the text has no prefix. */
+  readonly range: string;
+  /** The address is the first one of the range, as nftables and routers expect it. */
+  readonly isExact: boolean;
+}
+
+/** Returns undefined for any other text, also for forms such as `10.5` and `010.0.0.1`, which programs read differently. */
+export function parseNetwork(text: string): Network | undefined {
+  const [, written = '', prefix] = /^([^/]+)(?:\/(0|[1-9]\d{0,2}))?$/.exec(text) ?? [];
+  const address = isIpv4(written) ? written : shortIpv6(written);
+  if (address === undefined) return undefined;
+  if (prefix === undefined) return { address, range: address, isExact: true };
+
+  const family = isIpv4(address) ? ipaddr.IPv4 : ipaddr.IPv6;
+  if (!family.isValidCIDR(`${address}/${prefix}`)) return undefined;
+
+  const first = plainAddress(family.networkAddressFromCIDR(`${address}/${prefix}`).toString());
+  return { address, range: `${first}/${prefix}`, isExact: first === address };
+}
+
+/** Returns an address as cluster.yaml has it. A socket for IPv6 shows an IPv4 caller as `::ffff:10.0.0.1`. */
+export const plainAddress = (address: string): string => ipaddr.process(address).toString();
+
+/** Whether the IP address is this address, or lies in this range. */
+export function isInRange(address: string, range: string): boolean {
+  if (!range.includes('/')) return address === range;
+
+  const parsed = ipaddr.parse(address);
+  const [first, prefix] = ipaddr.parseCIDR(range);
+  return parsed.kind() === first.kind() && parsed.match(first, prefix);
+}

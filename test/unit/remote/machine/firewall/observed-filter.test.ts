@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { filterFiles } from '#deploy/remote/machine/firewall/filter-files.ts';
+import { parseFilterFacts } from '#deploy/remote/machine/firewall/observed-filter.ts';
+import { cluster } from '../../../planner/plan/worlds.ts';
+
+const desired = cluster([{}], { firewall: { allow: [] } });
+
+const parse = (facts: object, address = '10.0.0.1') =>
+  parseFilterFacts({ ...desired.hosts[0], address } as CompiledHost, desired, {
+    filter: null,
+    addresses: '',
+    connected: '',
+    obstacle: null,
+    ...facts,
+  });
+
+describe('the addresses of a machine', () => {
+  const addresses = [
+    '2: eth0    inet 10.0.0.1/24 brd 10.0.0.255 scope global eth0\\       valid_lft forever',
+    '3: bond0.7    inet 10.1.0.1/16 scope global secondary bond0.7\\       valid_lft forever',
+    '4: docker0    inet 172.17.0.1/16 scope global docker0\\       valid_lft forever',
+    '5: br-0123456789ab    inet 172.18.0.1/16 scope global br-0123456789ab\\       valid_lft forever',
+    '6: tun0    inet 10.8.0.6 peer 10.8.0.5/32 scope global tun0\\       valid_lft forever',
+    '2: eth0    inet6 fd00::1/64 scope global \\       valid_lft forever',
+    '2: eth0    inet6 fd00::a:b/64 scope global temporary dynamic \\       valid_lft 86000sec',
+  ].join('\n');
+
+  it('are those of the family that its nodes use, without the bridges of containers', () => {
+    expect(parse({ addresses }).network).toEqual({ addresses: ['10.0.0.1', '10.1.0.1', '10.8.0.6'], connected: [] });
+    expect(parse({ addresses }, 'db-1').network?.addresses).toEqual(['10.0.0.1', '10.1.0.1', '10.8.0.6', 'fd00::1']);
+  });
+
+  it('are an obstacle if its nodes may connect from a temporary one', () => {
+    expect(parse({ addresses }, 'fd00::1').network?.obstacle).toBe('temporary-address');
+  });
+});
+
+it('reads callers as old and new versions of ss print them, without loopback', () => {
+  const connected = '9020 [::ffff:10.5.0.7]\n9020 ::ffff:10.5.0.8\n8040 [fd00::7]\n8040 127.0.0.1\n8040 [::1]\n';
+  expect(parse({ connected }).network?.connected).toEqual([
+    { address: '10.5.0.7', port: 9020 },
+    { address: '10.5.0.8', port: 9020 },
+    { address: 'fd00::7', port: 8040 },
+  ]);
+});
+
+describe('the record of a filter', () => {
+  /** Format 1, as machines have it. */
+  const RECORD =
+    '{"format":1,"cluster":"analytics","closed":[9020],"watched":[8040],"machines":{"db-1":["10.0.0.1"]},"allow":["10.5.0.0/24"],"is_undecided":true}';
+  const { format: _, ...filter } = JSON.parse(RECORD);
+  const { script, iptables_six, iptables, nftables } = filterFiles(filter);
+  const checksum = createHash('sha256').update([script, iptables_six, iptables, nftables, ''].join('\n')).digest('hex');
+  const read = (...lines: string[]) => parse({ filter: lines.join('\n') }).packet_filter;
+
+  it('is intact only with its own files and the same rules in the kernel', () => {
+    expect(read(RECORD, `${checksum}  -`, 'intact', 'refused fd00:0000:0000:0000:0000:0000:0000:0007 9020')).toEqual({
+      filter,
+      is_intact: true,
+      refused: [{ address: 'fd00::7', port: 9020 }],
+      seen: [],
+    });
+    expect(read(RECORD, `${checksum}  -`)?.is_intact).toBe(false);
+    expect(read(RECORD.replace('9020', '9021'), `${checksum}  -`, 'intact')?.is_intact).toBe(false);
+  });
+
+  it.each([
+    '',
+    '7',
+    RECORD.slice(0, 40),
+    RECORD.replace('10.0.0.1', '0.0.0.0/0 accept'),
+    RECORD.replace('[9020]', '"x"'),
+  ])('gives no rule if it is damaged: %s', record =>
+    expect(read(record, `${checksum}  -`, 'intact')).toMatchObject({ is_intact: false, filter: { closed: [] } }),
+  );
+});
