@@ -1,0 +1,191 @@
+import { expect, it } from 'vitest';
+import { query } from '../faults/ask.ts';
+import { describeInLab } from '../lab/describe-in-lab.ts';
+import { must } from '../lab/hardship.ts';
+import type { Lab, LabHost } from '../lab/lab.ts';
+import { scanDuring, takesConnection } from '../lab/port-scan.ts';
+import { patience } from '../lab/real-images.ts';
+import { importProxies } from '../lab/tool-images.ts';
+import { codesOf, column, titlesOf } from './cluster.ts';
+import type { ClusterOptions } from './cluster-yaml.ts';
+import { epilogue } from './epilogue.ts';
+import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { storyRelease } from './played-releases.ts';
+import { streamLoad } from './stream-load.ts';
+
+const PASSWORD = 'a-long-random-word';
+
+/** The only ports that an outsider may reach. */
+const REASONS = {
+  22: 'SSH asks for a key.',
+  3306: 'The proxy passes the login on to an FE.',
+  8030: 'Loads begin here, and ask for a login. Without one, an FE shows only its health, metrics and sizes.',
+  8080: 'The proxy forwards only the requests of clients.',
+  9030: 'An FE asks for a login.',
+};
+const FOR_CLIENTS = Object.keys(REASONS).map(Number);
+const OF_NODES = [8040, 8060, 9010, 9020, 9050, 9060];
+
+/**
+ * This computer is the outsider. The first machine has nftables, and the second only iptables, both beside a ufw that lets
+ * every port pass. The fourth machine connects from another address than the one in cluster.yaml.
+ */
+describeInLab('a cluster with every default, seen from outside', () => {
+  let cluster: LabCluster;
+  let lab: Lab;
+  let outsider: string;
+
+  const UFW_RULES = 'for program in iptables ip6tables; do $program -S | grep -v STARROCKS-HA; done';
+  let ufwRulesBefore: string[];
+  const ufwRules = () => Promise.all(lab.hosts.slice(0, 2).map(host => must(host, UFW_RULES)));
+
+  inOwnLab({ machines: 4, version: storyRelease() }, async (made, madeLab) => {
+    [cluster, lab] = [made, madeLab];
+    outsider = lab.subnet.replace('.0/24', '.1');
+    cluster.project.env = { STARROCKS_PASSWORD: PASSWORD };
+    await importProxies(lab);
+
+    await must(lab.host(1), 'rm "$(command -v nft)"');
+    for (const host of lab.hosts.slice(0, 2)) await must(host, 'ufw allow 1:65535/tcp && ufw --force enable');
+    ufwRulesBefore = await ufwRules();
+    await must(
+      lab.host(3),
+      `ip address add ${lab.freeAddress}/32 dev eth0 && ip route replace ${lab.subnet} dev eth0 src ${lab.freeAddress}`,
+    );
+  });
+
+  const sql = (statement: string) =>
+    query(lab.host(0).address, statement, { password: PASSWORD, limitMs: patience(30_000) });
+  let rows = 0;
+  const load = (port: number) => streamLoad(`${lab.host(0).address}:${port}`, 'sales.orders', `${++rows}`, PASSWORD);
+
+  function declare(machines: number, firewall: ClusterOptions['firewall'] = 'default'): void {
+    cluster.declare({
+      password: 'default',
+      firewall,
+      hosts: lab.hosts.slice(0, machines),
+      host: (_, index) => (index === 3 ? { fe: 'none' } : {}),
+      defaults: { fe_conf: QUICK_TABLET_REPAIR },
+      more: { clients: { hosts: [lab.host(0).address] }, timeouts: { drain: patience(120_000) / 1000 } },
+    });
+  }
+
+  async function expectClosedDuring(work: () => Promise<unknown>): Promise<void> {
+    const { listening, open } = await scanDuring(lab.hosts, work);
+    expect([...listening]).toEqual(expect.arrayContaining(OF_NODES));
+    expect(open).toEqual(FOR_CLIENTS);
+  }
+
+  async function deployWithoutRestart(): Promise<string[]> {
+    const before = await cluster.containers();
+    const titles = titlesOf(await cluster.deploy());
+    expect(await cluster.touchedSince(before)).toEqual([]);
+    return titles;
+  }
+
+  const filterTitles = (...hosts: LabHost[]) => hosts.map(({ address }) => `set the packet filter on ${address}`);
+
+  it('refuses a new machine that cannot have a filter, with both ways out', async () => {
+    declare(3);
+    await must(lab.host(2), 'mv /etc/default/docker /etc/default/docker.away');
+    const report = await cluster.run('deploy');
+    await must(lab.host(2), 'mv /etc/default/docker.away /etc/default/docker');
+
+    expect([codesOf(report), await cluster.containers()]).toEqual([['E_FIREWALL'], []]);
+    expect(report.problems[0]?.hint).toMatch(/\/etc\/default\/docker.*`firewall: false`/);
+  });
+
+  it('is closed during its bootstrap, and says how loads get in', async () => {
+    await expectClosedDuring(async () => expect((await cluster.deploy()).advice.join()).toContain('Stream Load'));
+    await expect(query(lab.host(0).address, 'SHOW FRONTENDS', { limitMs: 10_000 })).rejects.toThrow('Access denied');
+  });
+
+  it('uses nftables where it can, and leaves the rules of ufw alone', async () => {
+    expect(await must(lab.host(0), 'nft list tables')).toContain('inet starrocks_ha');
+    expect(await must(lab.host(1), 'ip6tables -S STARROCKS-HA')).toContain('--dport 9020 -j REJECT');
+    expect(await ufwRules()).toEqual(ufwRulesBefore);
+  });
+
+  it('gives an outsider neither the settings of a BE, nor the token and the metadata through the proxy', async () => {
+    const at = (port: number, path: string) => `http://${lab.host(0).address}:${port}${path}`;
+    await expect(fetch(at(8040, '/api/update_config?sys_log_level=INFO'), { method: 'POST' })).rejects.toThrow();
+    for (const path of ['/version', '/image?version=1&image_format_version=v2'])
+      expect((await fetch(at(8080, path))).status).toBe(403);
+  });
+
+  it('takes a load through the proxy, and `diagnose` explains a load that fails at its redirect', async () => {
+    await sql('CREATE DATABASE sales');
+    await sql('CREATE TABLE sales.orders (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3');
+    expect(await load(8080)).toBe('Success');
+    expect(await load(8030)).toContain('port 8040');
+
+    const { outcome, dangers } = await cluster.run('diagnose');
+    expect(outcome).toBe('converged');
+    expect(dangers.join()).toContain(`${lab.host(1).address}, ${lab.host(2).address} has refused ${outsider} (8040, `);
+    expect(dangers.join()).toContain(`\`firewall: { allow: [${outsider}] }\``);
+  });
+
+  it('stays closed when ufw reloads, and while machines boot', () =>
+    expectClosedDuring(async () => {
+      for (const host of lab.hosts.slice(0, 2)) await must(host, 'ufw reload');
+      for (const host of lab.hosts.slice(0, 2)) {
+        await host.kill();
+        await host.boot();
+        await cluster.settles();
+      }
+      expect(titlesOf(await cluster.run('drift'))).toEqual([]);
+    }));
+
+  it('calls a missing or changed filter drift, and repairs it without a restart', async () => {
+    await must(lab.host(0), 'nft flush ruleset');
+    await must(lab.host(1), 'iptables -I INPUT -p tcp -j ACCEPT');
+    await must(lab.host(2), 'nft insert rule inet starrocks_ha input accept');
+    const changed = lab.hosts.slice(0, 3);
+    for (const { address } of changed) expect(await takesConnection(address, 9020)).toBe(true);
+
+    const drift = await cluster.run('drift');
+    expect([drift.outcome, titlesOf(drift)]).toEqual(['differs', filterTitles(...changed)]);
+    expect(await deployWithoutRestart()).toEqual(filterTitles(...changed));
+    await expectClosedDuring(async () => expect(titlesOf(await cluster.run('drift'))).toEqual([]));
+  });
+
+  const reaches = async (from: LabHost, to: LabHost): Promise<boolean> =>
+    (await from.run(`timeout 5 bash -c 'exec 3<>/dev/tcp/${to.address}/9060'`)).code === 0;
+
+  it('admits a new machine with all its addresses before it joins', async () => {
+    expect(await reaches(lab.host(3), lab.host(0))).toBe(false);
+    declare(4);
+    await expectClosedDuring(async () => {
+      expect(column((await cluster.deploy()).backends, 'Alive')).toEqual(['true', 'true', 'true', 'true']);
+    });
+    for (const host of lab.hosts) expect(await reaches(lab.host(3), host)).toBe(true);
+  });
+
+  it('admits a removed machine until it is drained, and takes its filter away', async () => {
+    declare(3);
+    await expectClosedDuring(async () => expect((await cluster.deploy()).backends).toHaveLength(3));
+
+    for (const host of lab.hosts.slice(0, 3)) expect(await reaches(lab.host(3), host)).toBe(false);
+    expect(await must(lab.host(3), 'nft list tables; ls /etc')).not.toContain('starrocks');
+  });
+
+  it('takes the load of an allowed host', async () => {
+    declare(3, { allow: [lab.subnet, outsider] });
+    expect(await deployWithoutRestart()).toEqual(filterTitles(...lab.hosts.slice(0, 3)));
+    expect(await load(8030)).toBe('Success');
+    expect((await cluster.run('diagnose')).dangers.join()).not.toContain('has refused');
+  });
+
+  it('removes all traces of the filter for `firewall: false`', async () => {
+    declare(3, false);
+    await deployWithoutRestart();
+    for (const host of lab.hosts.slice(0, 3)) {
+      expect((await host.run('nft list tables; iptables-save; ip6tables-save; ls /etc')).stdout).not.toMatch(
+        /starrocks/i,
+      );
+      expect(await takesConnection(host.address, 9020)).toBe(true);
+    }
+  });
+
+  epilogue(() => cluster);
+});
