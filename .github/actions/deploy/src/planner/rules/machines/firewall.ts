@@ -2,6 +2,7 @@
  * Each machine with nodes has a packet filter. A filter gains members and ports before any node starts, and loses them
  * only at the end of a deploy, so no order of steps can cut members off from each other.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
@@ -20,6 +21,7 @@ import {
   wantedFilterOf,
 } from '../../world/firewall/wanted-filters.ts';
 import { memoize } from '../../world/memoize.ts';
+import { isShownAlive } from '../../world/nodes/member-state.ts';
 import { planProblem, type Refusal, startProblem } from '../../world/refusal.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { nodeKey } from '../../world/world.ts';
@@ -199,7 +201,7 @@ function unfilteredMachineProblems(view: ClusterView): Refusal[] {
 
 const runningUnreachedMachines = (view: ClusterView): string[] =>
   [...nodesByMachine(view)].flatMap(([address, nodes]) =>
-    !view.machines.has(address) && nodes.some(({ row }) => row?.alive) ? address : [],
+    !view.machines.has(address) && nodes.some(({ row }) => isShownAlive(row)) ? address : [],
   );
 
 const mustNewMachinesWait = memoize(
