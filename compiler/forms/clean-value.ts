@@ -82,7 +82,14 @@ export const grammarNameForNumericKey = ({ 'x-kind': kind, minimum }: SchemaNode
 /**
  * Kinds of values that are normalized even if the schema accepts them: its patterns also match `4.1.08` and the like.
  */
-const LOOSELY_DESCRIBED_KINDS: ReadonlySet<string> = new Set(['image', 'location', 'server', 'servers', 'version']);
+const LOOSELY_DESCRIBED_KINDS: ReadonlySet<string> = new Set([
+  'image',
+  'location',
+  'network',
+  'server',
+  'servers',
+  'version',
+]);
 
 /** Kinds of texts that YAML may read as a number. */
 const NUMBER_LIKE_KINDS: ReadonlySet<string> = new Set([

@@ -115,24 +115,6 @@ describe('cluster.yaml settings that change no file on a machine', () => {
       'ci with ROOT_PASSWORD at docker.io',
       /^The deploy logs in to a registry as ci with ROOT_PASSWORD at docker\.io; before: ci with TOKEN/,
     ],
-    [
-      'monitoring.open',
-      yaml(three, 'monitoring: { host: 192.168.1.12 }\n'),
-      yaml(three, 'monitoring: { host: 192.168.1.12, open: [alertmanager] }\n'),
-      [],
-      'none',
-      'alertmanager',
-      /^Other computers reach alertmanager without a login/,
-    ],
-    [
-      'monitoring.open',
-      yaml(three, 'monitoring: { host: 192.168.1.12, open: [grafana] }\n'),
-      yaml(three, 'monitoring: { host: 192.168.1.12 }\n'),
-      [],
-      'grafana',
-      'none',
-      /^Other computers no longer reach grafana.*`open: \[grafana\]`/,
-    ],
     ['accept_warnings', yaml(three), yaml(three, 'accept_warnings: [heap]\n'), [], 'none', 'heap', null],
     ['restart_window', yaml(three), yaml(three, 'restart_window: never\n'), [], 'none', 'never', null],
     ['interrupt_jobs', yaml(three), yaml(three, 'interrupt_jobs: false\n'), [], 'true', 'false', null],
@@ -394,4 +376,14 @@ describe('the review of an FE that restarts', () => {
   ])('does not say so if %s', (_, edits, allowsOutage) => {
     expect(warningsOf(edits, allowsOutage)).toEqual([]);
   });
+});
+
+it('the review warns when a service of the monitoring opens, and when it closes', () => {
+  const closed = yaml(three, 'monitoring: { host: 192.168.1.12 }\n');
+  const open = yaml(three, 'monitoring: { host: 192.168.1.12, open: [alertmanager] }\n');
+  const dangersOf = (before: string, after: string) => reviewChange(sides(before, after)).dangers.join();
+
+  expect(dangersOf(closed, open)).toContain('Other computers reach alertmanager without a login');
+  expect(dangersOf(open, closed)).toMatch(/no longer reach alertmanager.*`open: \[alertmanager\]`/);
+  expect(dangersOf(yaml(three), closed) + dangersOf(open, yaml(three))).not.toContain('Other computers');
 });
