@@ -325,6 +325,7 @@ describeInLab('a cluster of several machines', () => {
           `remove starrocks-be on ${last().address}`,
           `add starrocks-be on ${last().address}`,
           `label starrocks-be on ${last().address}`,
+          `close the data folders on ${last().address} to other accounts`,
         ]);
         expect(column(report.backends, 'Alive')).toEqual(['true', 'true', 'true', 'true']);
       });

@@ -241,6 +241,7 @@ describe('a BE with three disks', () => {
     expect(titlesOf(await cluster.deploy())).toEqual([
       `give up the lost data of starrocks-be on ${host(0).address}`,
       `start starrocks-be on ${host(0).address}`,
+      `close the data folders on ${host(0).address} to other accounts`,
     ]);
     await expect.poll(tablets, { timeout: 60_000 }).toEqual(whole);
     // From now on, the start script watches over the new disk too.
@@ -259,6 +260,7 @@ describe('a BE with three disks', () => {
       `stop starrocks-be on ${host(0).address}`,
       `give up the lost data of starrocks-be on ${host(0).address}`,
       `start starrocks-be on ${host(0).address}`,
+      `close the data folders on ${host(0).address} to other accounts`,
     ]);
     await expect.poll(tablets, { timeout: 60_000 }).toEqual(whole);
     await expect.poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n')).toHaveLength(4);

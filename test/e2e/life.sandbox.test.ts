@@ -156,7 +156,11 @@ describe('a cluster of several machines', () => {
     // The others have cloned its tablets.
     await becomes(seen, ['false', '0']);
     const report = await cluster.deploy();
-    expect(titlesOf(report)).toEqual([`remove starrocks-be on ${lost.address}`, `add starrocks-be on ${lost.address}`]);
+    expect(titlesOf(report)).toEqual([
+      `remove starrocks-be on ${lost.address}`,
+      `add starrocks-be on ${lost.address}`,
+      `close the data folders on ${lost.address} to other accounts`,
+    ]);
     expect(rowOf(report)?.['Alive']).toBe('true');
     const newIds = column(report.backends, 'BackendId').filter(id => !ids.includes(id));
     expect(newIds).toEqual([rowOf(report)?.['BackendId']]);
