@@ -53,7 +53,7 @@ describe('the HAProxy for clients', () => {
   it('is described in generated/README.md', () => {
     expect(renderReadme(proxied())).toContain('`192.168.1.10:3306` or `192.168.1.11:3306` (MySQL)');
     expect(renderReadme(proxied())).toContain('["HAProxy"]');
-    expect(renderReadme(proxied())).toMatch(/curl -u root: .* http:\/\/192.168.1.10:8080\/api\/DATABASE/);
+    expect(renderReadme(proxied())).toMatch(/curl -u root -H .* http:\/\/192.168.1.10:8080\/api\/DATABASE/);
     expect(renderReadme(proxied())).toContain('| 192.168.1.10 | BE machines | 8040 |');
   });
 
