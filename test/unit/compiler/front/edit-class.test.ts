@@ -131,8 +131,8 @@ describe('the planner, for an edit of cluster.yaml,', () => {
     expect(answersTo(key)).toEqual([]);
   });
 
-  it.each(ofClass('refresh'))('only refreshes files for %s', (_path, key) => {
-    expect(answersTo(key)).toEqual(['refresh']);
+  it.each(ofClass('refresh'))('only refreshes files for %s', (path, key) => {
+    expect(answersTo(key)).toEqual([path.startsWith('firewall') ? 'writeFilter' : 'refresh']);
   });
 
   it.each(ofClass('live'))('only runs SQL for %s', (_path, key) => {

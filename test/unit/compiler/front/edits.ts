@@ -34,7 +34,7 @@ const keysFrom = (name: string) => ({ 'aws.s3.access_key': `${name}_ID`, 'aws.s3
 export const TRIED: Readonly<Record<string, Tried>> = {
   cluster: bothWays('analytics', 'reports'),
   version: bothWays('3.3.17', '3.3.18'),
-  password: [[undefined, true], ...bothWays(true, 'ANALYTICS_ROOT_PASSWORD')],
+  password: [[false, true], ...bothWays(true, 'ANALYTICS_ROOT_PASSWORD')],
   master_host: bothWays('192.168.1.10', '192.168.1.11'),
   hosts: bothWays(HOSTS, [...HOSTS, '192.168.1.14']),
   address: bothWays('192.168.1.13', '192.168.1.14'),
