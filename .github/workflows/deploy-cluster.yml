@@ -1,7 +1,7 @@
 # The deploy of one cluster: plan, approval, deploy. deploy.yml calls it for each cluster.
 #
 # No workflow sets `environment.deployment` or `concurrency.queue`, because Enterprise Server refuses a file with them.
-# Last changed in starrocks-ha 0.6.0
+# Last changed in starrocks-ha 0.12.0
 name: deploy cluster
 on:
   workflow_call:

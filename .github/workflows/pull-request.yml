@@ -1,7 +1,7 @@
 # What a pull request would do to the cluster, and whether generated/ is fresh. No secret, no machine.
 # Require the check `gate` on main, and no other: it runs for every pull request.
 # What a pull request brings runs here: keep it off the runners that reach the machines.
-# Last changed in starrocks-ha 0.7.0
+# Last changed in starrocks-ha 0.12.0
 name: pull request
 on:
   pull_request:

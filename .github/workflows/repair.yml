@@ -3,7 +3,7 @@
 #
 # `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
 # starts without `approve`.
-# Last changed in starrocks-ha 0.11.0
+# Last changed in starrocks-ha 0.12.0
 name: repair
 run-name: ${{ inputs.dry-run && 'dry run of ' || '' }}${{ inputs.verb }} by @${{ github.actor }}
 on:

@@ -1,7 +1,7 @@
 # Takes the steps that a deploy has left for `restart_window`. It needs no approval of its own: the deploy has saved on the
 # machines what was approved, and for which commit. In a file of its own: GitHub switches off a whole workflow when its
 # schedule has slept for 60 days. The drift issue says when a change has missed its window.
-# Last changed in starrocks-ha 0.11.0
+# Last changed in starrocks-ha 0.12.0
 name: window
 on:
   # `compile` writes these times from restart_window. Without a window, it is once a year, because GitHub needs a time.
