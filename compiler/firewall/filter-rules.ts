@@ -2,7 +2,7 @@ import { compareAddresses, isHostNameRatherThanIp } from '../contract/address.ts
 import type { ClusterJson, CompiledHost } from '../contract/cluster-json.ts';
 import { listeningNodesOf, type PortName } from '../ports/connections.ts';
 
-/** What the packet filter of one machine does. It touches only TCP packets to the ports in `closed` and `watched`. */
+/** The rules of one machine's packet filter. They touch only TCP packets to the ports in `closed` and `watched`. */
 export interface FilterRules {
   /** Ports that refuse every caller but loopback, `members` and `allow`. */
   readonly closed: readonly number[];

@@ -9,6 +9,7 @@ import type {
 } from '#compiler/contract/cluster-json.ts';
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
+import { isMonitoringTool } from '#compiler/monitoring/service-kinds.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../world/nodes/placement.ts';
@@ -168,7 +169,7 @@ const settingsOfCluster = ({
 });
 
 const monitoringToolsOf = ({ hosts }: ClusterJson): AuxiliaryService[] =>
-  hosts.flatMap(({ tools = [] }) => tools).filter(({ kind }) => kind !== 'haproxy' && kind !== 'keepalived');
+  hosts.flatMap(({ tools = [] }) => tools).filter(({ kind }) => isMonitoringTool(kind));
 
 function openTools(cluster: ClusterJson): Values {
   const kinds = monitoringToolsOf(cluster).flatMap(({ kind, local_address }) => (local_address ? [] : kind));
