@@ -12,6 +12,9 @@ interface Said {
 /** A question ends the text, and the cursor stands behind it. */
 const QUESTION = /([^\n]+(?:\? \[[yn]\/[yn]\]|:)) $/i;
 
+/** A terminal cuts long output anywhere, also after a colon. Unlike a question, such output goes on by itself. */
+const SILENCE_AFTER_QUESTION_MS = 3000;
+
 /**
  * Runs a command in a terminal, with a person who answers.
  * @param answers by a part of the question; every other question fails the test
@@ -31,15 +34,28 @@ export function dialogue(
   let text = '';
   let answered = 0;
   const questions: string[] = [];
+  let silence: NodeJS.Timeout | undefined;
+  const reply = (question: string, keys: string): void => {
+    answered = text.length;
+    questions.push(question);
+    child.stdin.write(keys);
+  };
+
   child.stdout.on('data', chunk => {
     text += chunk;
+    clearTimeout(silence);
     const [, question = ''] = QUESTION.exec(text.slice(answered)) ?? [];
     if (question === '') return;
-    answered = text.length;
+
     const known = Object.keys(answers).find(part => question.includes(part));
-    questions.push(known ?? question);
     // Ctrl-C ends what nobody knows an answer to.
-    child.stdin.write(known === undefined ? '\u0003' : `${answers[known]}\n`);
+    if (known === undefined) silence = setTimeout(() => reply(question, '\u0003'), SILENCE_AFTER_QUESTION_MS);
+    else reply(known, `${answers[known]}\n`);
   });
-  return new Promise(done => child.once('close', code => done({ code, text, questions })));
+  return new Promise(done =>
+    child.once('close', code => {
+      clearTimeout(silence);
+      done({ code, text, questions });
+    }),
+  );
 }
