@@ -213,8 +213,8 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly firewall?: FirewallSettings;
   /** How many BEs of one location may be down together; absent if only the number of replicas decides. */
   readonly max_unavailable?: number;
-  /** If false, a deploy stops rather than restart a node while StarRocks jobs are running. Absent otherwise. */
-  readonly interrupt_jobs?: false;
+  /** If true, a run restarts nodes although StarRocks jobs still run after `timeouts.jobs`. */
+  readonly interrupt_jobs?: boolean;
   /** As cluster.yaml has it; absent if a deploy may restart nodes at any time. */
   readonly restart_window?: string;
   /** The change to `version` asks for no image of the metadata. Absent if it does. */

@@ -72,7 +72,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     ...(cluster.max_unavailable !== null && {
       max_unavailable: countOfBackends(cluster.max_unavailable, backends.length),
     }),
-    ...(!cluster.interrupt_jobs && { interrupt_jobs: false as const }),
+    ...(cluster.interrupt_jobs && { interrupt_jobs: true }),
     ...(cluster.restart_window !== null && { restart_window: cluster.restart_window }),
     ...(cluster.skip_metadata_image === cluster.version && { skip_metadata_image: true as const }),
     ...(cluster.accept_warnings.length > 0 && { accept_warnings: cluster.accept_warnings }),

@@ -76,14 +76,14 @@ describe('ALTER jobs', () => {
     expect(dangers).not.toContain('schema change');
   });
 
-  it('are named in the report if they take too long', async () => {
-    cluster.declare({ ...memory(22), more: { timeouts: { jobs: 1 } } });
+  it('are named in the report if they take too long, and cluster.yaml sets interrupt_jobs: true', async () => {
+    cluster.declare({ ...memory(22), more: { interrupt_jobs: true, timeouts: { jobs: 1 } } });
     const { dangers } = await deployed('never');
     expect(dangers).toContain('while these still ran: 1 schema change');
   });
 
-  it('that take too long fail the run before it restarts a BE, if cluster.yaml sets interrupt_jobs: false', async () => {
-    cluster.declare({ ...memory(23), more: { interrupt_jobs: false, timeouts: { jobs: 1 } } });
+  it('that take too long fail the run before it restarts a BE', async () => {
+    cluster.declare({ ...memory(23), more: { timeouts: { jobs: 1 } } });
     const { report } = await run('never');
     expect([report.outcome, codesOf(report)]).toEqual(['failed', ['E_JOBS_RUNNING']]);
     expect(report.steps.filter(step => step.title.startsWith('restart ')).map(step => step.outcome)).not.toContain(

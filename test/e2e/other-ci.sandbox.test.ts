@@ -80,7 +80,7 @@ it('the pipeline shows the steps of a new cluster, deploys them, and records who
 });
 
 it('a merge request gets its review as text and as JSON', async () => {
-  declare(501, { interrupt_jobs: false });
+  declare(501, { interrupt_jobs: true });
 
   expect(await passes('review')).toContain('query_timeout');
 
@@ -91,7 +91,7 @@ it('a merge request gets its review as text and as JSON', async () => {
     stale: false,
     problems: [],
     waves: [{ steps: [{ action: 'variables', reason: expect.stringContaining('501') }] }],
-    settings: [{ name: 'interrupt_jobs', from: 'true', to: 'false' }],
+    settings: [{ name: 'interrupt_jobs', from: 'false', to: 'true' }],
   });
 });
 

@@ -13,6 +13,7 @@ import { LiveMembers } from '#deploy/remote/starrocks/live/members.ts';
 import { LiveReplicas } from '#deploy/remote/starrocks/live/replicas.ts';
 import { LiveSettings } from '#deploy/remote/starrocks/live/settings.ts';
 import { LiveVitals } from '#deploy/remote/starrocks/live/vitals.ts';
+import type { RunningJobs } from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import { createLogProgressView } from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { ClientProbes } from '#deploy/run/clients/client-probes.ts';
@@ -61,6 +62,8 @@ const withCapacity = (world: World): World =>
  */
 export class ModelledCluster {
   world: World;
+  /** Returns the jobs that StarRocks runs now. */
+  runningJobs = (): RunningJobs => new Map();
   readonly #desired: DesiredState;
   readonly #isEdited: boolean;
   readonly #clock = new Clock();
@@ -94,11 +97,15 @@ export class ModelledCluster {
   }
 
   /** Runs a command to its end. @param hosts as `--hosts` gives them */
-  async run(mode: Verb, { hosts = [] as readonly string[], dryRun = false } = {}): Promise<RunOutput> {
+  async run(
+    mode: Verb,
+    { hosts = [] as readonly string[], dryRun = false, isScheduled = false } = {},
+  ): Promise<RunOutput> {
     let progress = '';
     const options = runOptions(this.#desired.cluster, {
       mode,
       dryRun,
+      ...(isScheduled && { windowUse: 'only-waiting' }),
       desired: this.#desired,
       provenance: {
         repository: 'this repository',
@@ -150,7 +157,7 @@ export class ModelledCluster {
     vi.spyOn(MachineConnections.prototype, 'exec').mockRejectedValue(unasked);
     vi.spyOn(LiveSettings.prototype, 'runningSettings').mockResolvedValue({});
     vi.spyOn(LiveVitals.prototype, 'read').mockResolvedValue({});
-    vi.spyOn(LiveMembers.prototype, 'runningJobs').mockResolvedValue(knownValue(new Map()));
+    vi.spyOn(LiveMembers.prototype, 'runningJobs').mockImplementation(async () => knownValue(this.runningJobs()));
     vi.spyOn(LiveReplicas.prototype, 'health').mockImplementation(async world => {
       const { tablet_health, table_replication } = withTabletTotals(world);
       if (tablet_health === undefined) throw new Error('no tablets');

@@ -425,7 +425,7 @@ runs:
       means: "The run was killed after its first step had begun. Only the record in its artifact on GitHub has this code."
       do: "Deploy again, if no later run has finished."
     E_JOBS_RUNNING:
-      means: "StarRocks jobs still ran after `timeouts.jobs`, and `interrupt_jobs` is `false`."
+      means: "StarRocks jobs still ran after `timeouts.jobs`, and a restart would have interrupted them."
       do: "Deploy again when they have finished."
     E_LOADS:
       means: "A routine load, pipe or materialized view has [stopped during the command](clients.md#kafka), or could not be checked."

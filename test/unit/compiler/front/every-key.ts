@@ -13,7 +13,7 @@ kafka_host: kafka.internal
 firewall: { allow: [10.0.5.0/24] }
 allow_outage: true
 max_unavailable: 34%
-interrupt_jobs: false
+interrupt_jobs: true
 restart_window: Mon-Fri 02:00-05:00 Europe/Berlin
 skip_metadata_image: 4.1.8
 variables: { query_timeout: 600 }

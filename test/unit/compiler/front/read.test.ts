@@ -67,7 +67,7 @@ describe('a minimal cluster.yaml with three addresses', () => {
       password_by_default: true,
       allow_outage: false,
       max_unavailable: null,
-      interrupt_jobs: true,
+      interrupt_jobs: false,
       restart_window: null,
       skip_metadata_image: null,
       variables: {},

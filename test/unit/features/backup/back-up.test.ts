@@ -1,15 +1,21 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
 import { parseBackupManifest } from '#deploy/features/backup/decide/manifest.ts';
 import { snapshotName } from '#deploy/features/backup/starrocks/snapshot-job.ts';
+import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
+import { emptyMachine } from '../../planner/plan/worlds.ts';
 import {
   bucketFor,
   clusterWithBucket,
   desired,
+  disks,
   fe,
   locked,
   locks,
   manifests,
+  nobody,
+  optionsOf,
   own,
   play,
   run,
@@ -265,6 +271,25 @@ it('a backup is refused while a deploy runs, and the refusal names that deploy',
   expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_LOCKED' }] });
   expect(report.problems[0]?.message).toContain('deploy 7 (bob');
   expect([locks, await manifests()]).toEqual([[], []]);
+});
+
+it('a backup outwaits a rollout of three hours, and records the release that the rollout has left', async () => {
+  const endsAtMs = Date.now() + 3 * 3_600_000;
+  const lock = { run: 'window 7', actor: 'bob', commit: 'c0ffee', since: '2026-12-24T01:00:00Z' };
+  vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockImplementation(async () => {
+    play.deploys = Date.now() < endsAtMs;
+    if (play.deploys) return { '10.0.0.1': knownValue({ ...emptyMachine(), lock }) };
+
+    play.release = '4.1.9-70d1c24';
+    return disks.hosts();
+  });
+  const { desired } = optionsOf(new AbortController().signal, false, nobody);
+  const cluster = { ...desired.cluster, timeouts: { ...desired.cluster.timeouts, lock: 600 } };
+
+  const report = await run({ desired: { ...desired, cluster } });
+
+  expect([report.outcome, report.problems]).toEqual(['changed', []]);
+  expect(JSON.stringify(await manifests())).toContain('4.1.9');
 });
 
 it('the bucket keys are never sent to a StarRocks release that logs them', async () => {

@@ -117,7 +117,7 @@ describe('cluster.yaml settings that change no file on a machine', () => {
     ],
     ['accept_warnings', yaml(three), yaml(three, 'accept_warnings: [heap]\n'), [], 'none', 'heap', null],
     ['restart_window', yaml(three), yaml(three, 'restart_window: never\n'), [], 'none', 'never', null],
-    ['interrupt_jobs', yaml(three), yaml(three, 'interrupt_jobs: false\n'), [], 'true', 'false', null],
+    ['interrupt_jobs', yaml(three), yaml(three, 'interrupt_jobs: true\n'), [], 'false', 'true', null],
     ['ssh.user', yaml(three), ssh('user: admin'), one, 'root', 'admin', null],
     ['ssh.port', yaml(three), ssh('port: 2222'), one, '22', '2222', null],
     ['ssh.sudo', yaml(three), ssh('sudo: true'), one, 'false', 'true', null],

@@ -4,7 +4,7 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { countJobsInMetrics } from '#deploy/remote/starrocks/loads/running-jobs.ts';
-import { RunningJobWaiter } from '#deploy/run/waits/waits.ts';
+import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
 import { cluster, deployed, everything, meets } from '../../planner/plan/worlds.ts';
 
 const none = new Map<string, number>();
@@ -23,7 +23,7 @@ async function waits(
   const told: (string | null)[] = [];
   let asked = 0;
   const jobs = new RunningJobWaiter({
-    totalWaitLimitMs: limitMs,
+    waitLimitMs: limitMs,
     mayInterruptJobs: mayInterrupt,
     pollMs: 5,
     signal: new AbortController().signal,
@@ -49,7 +49,7 @@ it('a run waits for StarRocks jobs to finish before it restarts a BE or the lead
   expect(await waits(follower, answers)).toEqual({ waited: [false, false], asked: 0, told: [], notes: [] });
 });
 
-it('a run continues when the wait for StarRocks jobs times out, and names the jobs that still run', async () => {
+it('a run that may interrupt jobs continues when the wait for StarRocks jobs times out, and names the jobs that still run', async () => {
   const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20);
   expect([waited, notes]).toEqual([
     [true, false],
@@ -57,7 +57,7 @@ it('a run continues when the wait for StarRocks jobs times out, and names the jo
   ]);
 });
 
-it('a run fails when the wait for StarRocks jobs times out, if cluster.yaml forbids interrupting jobs', async () => {
+it('a run fails when the wait for StarRocks jobs times out', async () => {
   const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20, false);
   expect(waited).toMatchObject([true, { code: 'E_JOBS_RUNNING', message: expect.stringContaining('1 schema change') }]);
   expect(notes).toEqual([]);
@@ -81,7 +81,7 @@ it('running jobs are counted from the metrics of a real leader, with and without
   expect(countJobsInMetrics(busy.replaceAll('is_leader="true", ', ''))).toEqual(counted);
 });
 
-it('with `interrupt_jobs: false`, no node restarts while it is unknown whether jobs run', async () => {
+it('no node restarts while it is unknown whether jobs run', async () => {
   expect((await waits(backends, ['unread'], 20, false)).waited).toMatchObject([true, { code: 'E_JOBS_RUNNING' }]);
   expect((await waits(backends, ['unread', none], 60_000, false)).waited).toEqual([true, false]);
 });

@@ -17,8 +17,8 @@ import type { ClusterMachines } from './machines/cluster-machines.ts';
 import type { OpenRunRecorder } from './records/open-run-recorder.ts';
 import { recordCommit, recordingCommitFirst } from './records/record-commit.ts';
 import type { RunOptions } from './run-state.ts';
+import { jobWaiterOfRun } from './waits/job-waits.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './waits/tablet-waits.ts';
-import { RunningJobWaiter } from './waits/waits.ts';
 import { requestAtEachWave } from './windows/window-clock.ts';
 
 interface ApplyResult extends ConvergeResult {
@@ -40,7 +40,6 @@ export async function applyPlan(
   const { cluster } = options.desired;
   onProgress({ host: null, service: null, activity: null });
 
-  const { timeouts, interrupt_jobs: mayInterruptJobs = true } = cluster;
   const { liveCluster } = machines;
   const tabletDetails = new UnhealthyTabletMonitor(leader => liveCluster.replicas.cloneError(leader));
   const repairedWorld = await waitForTabletRepairs(
@@ -61,14 +60,7 @@ export async function applyPlan(
   );
 
   const { fleet, prepareBeforeSteps } = startSimulatedClients(options, machines, clients, repairedWorld);
-  const readRunningJobs = (leader: string) => liveCluster.members.runningJobs(leader);
-  const jobWaiter = new RunningJobWaiter({
-    readRunningJobs,
-    onProgress,
-    signal,
-    totalWaitLimitMs: timeouts.jobs * 1000,
-    mayInterruptJobs,
-  });
+  const jobWaiter = jobWaiterOfRun(options, machines);
   const rollout = new RolloutCounter(waves.flatMap(wave => wave.steps));
   // The position has a line of its own, which stays while the steps and waits of a node come and go.
   const showPosition = (activity: string) => onProgress({ host: 'rollout', service: null, activity });

@@ -77,6 +77,7 @@ import {
 import { fallbackReportForKilledRun, recordRun } from './records/audit-records.ts';
 import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './records/open-run-recorder.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
+import { jobWaiterOfRun, type RunningJobWaiter, waitBeforeScheduledRollout } from './waits/job-waits.ts';
 import { withWindowDecided } from './windows/window-clock.ts';
 import {
   checkScheduleIsNotHeld,
@@ -103,6 +104,8 @@ interface Run {
   loadsToReport?: { readonly before: World; readonly reporter: typeof reportOpenLoads };
   /** Set while the machines list this run as open. */
   recorder?: OpenRunRecorder;
+  /** Keeps the time that a scheduled run has waited for jobs, because it plans again after each wait. */
+  jobWaiter?: RunningJobWaiter;
 }
 
 /**
@@ -222,6 +225,15 @@ async function change(run: Run, observed: World): Promise<void> {
 
   reportRefusals(run, plan);
   if (plan.problems.length > 0) return;
+
+  run.jobWaiter ??= jobWaiterOfRun(options, machines);
+  const waited = await waitBeforeScheduledRollout(options, run.jobWaiter, world, plan);
+  if (typeof waited === 'object') return updateRunState(state, { problems: [waited] });
+  if (waited && options.signal.aborted) return updateRunState(state, { problems: [CANCELLED_DURING_WAIT_PROBLEM] });
+  if (waited) {
+    Object.assign(state, { problems: [], notes: [] });
+    return carryOut(run);
+  }
 
   if (hasWork) {
     updateRunState(state, { problems: await lockAndApply(run, world, plan) });

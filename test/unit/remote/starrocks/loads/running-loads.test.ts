@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
 import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
-import { RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import { countLongLoads, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { recordedRows } from '../recorded-troubles.ts';
@@ -38,6 +38,45 @@ it('the wait gives up on a load at the timeout, and does not wait for that load 
   const { seen, read } = leader(['1']);
   await waits.wait(read);
   expect([seen.reads, waits.overdue]).toEqual([1, [load('1')]]);
+});
+
+it('a BE does not stop under a protected load, which gets more time than the usual wait', async () => {
+  const waits = new RunningLoadsWaiter({ limitMs: 0, minimumWaitMs: 0, pollMs: 1 });
+  const { seen, read } = leader(['1'], ['1'], []);
+  await waits.wait(read, {}, 60_000);
+  expect([seen.reads, waits.overdue]).toEqual([3, []]);
+
+  await expect(waits.wait(leader(['1']).read, {}, 20)).rejects.toMatchObject({
+    problem: { code: 'E_JOBS_RUNNING', message: expect.stringContaining('the load load_1 in shop') },
+  });
+});
+
+it('a prepared transaction keeps no BE from stopping', async () => {
+  const waits = new RunningLoadsWaiter({ limitMs: 0, minimumWaitMs: 0, pollMs: 1 });
+  const prepared = { ...load('1'), is_prepared: true };
+  await waits.wait(async () => [prepared], {}, 600_000);
+  expect(waits.overdue).toEqual([prepared]);
+});
+
+it('a load counts as a job once it has written for longer than a node takes to stop', async () => {
+  const frontends = recordedRows('healthy', 'SHOW FRONTENDS');
+  const [now = '', longAgo] = [frontends[0]?.['LastHeartbeat'], '2020-01-01 00:00:00'];
+  const open = [
+    ['PREPARE', longAgo],
+    ['PREPARE', now],
+    ['PREPARED', longAgo],
+  ].map(([TransactionStatus, PrepareTime], at) => ({
+    TransactionId: `${at}`,
+    Label: 'l',
+    TransactionStatus,
+    PrepareTime,
+  }));
+  const query = async (text: string) => {
+    if (text === "SHOW PROC '/transactions'") return [{ DbId: '10004' }];
+    return text === 'SHOW FRONTENDS' ? frontends : open;
+  };
+
+  expect(await countLongLoads({ query } as unknown as SqlConnection)).toEqual(new Map([['long load', 1]]));
 });
 
 it('the wait for running loads ends when the run is cancelled', async () => {

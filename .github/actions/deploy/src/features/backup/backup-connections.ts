@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
@@ -6,7 +7,7 @@ import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
-import type { World } from '../../planner/world/world.ts';
+import { reachedMachines, type World } from '../../planner/world/world.ts';
 import { readRestoreRecords } from '../../remote/machine/records/history.ts';
 import { checkStorage } from '../../remote/starrocks/object-storage/storage-check.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
@@ -45,6 +46,13 @@ export type BackupAccess = Omit<Pick<BackupConnections, keyof BackupConnections>
 const SQL_RETRY = { limitMs: 120_000, pauseMs: 1000 };
 
 /**
+ * Nothing repeats the nightly backup, so it outwaits a rollout: by default for 5 hours, which its job on GitHub allows.
+ * This is that time as a multiple of `timeouts.lock`.
+ */
+const BACKUP_LOCK_FACTOR = 30;
+const LOCK_POLL_MS = 10_000;
+
+/**
  * Holds the SSH connections, the SQL session and the bucket that a backup or restore uses. It can reconnect, because
  * connections may break during hours of work.
  */
@@ -57,6 +65,8 @@ export class BackupConnections {
   /** The state of each machine when this run last read it. */
   hosts: World['hosts'] = {};
   readonly #options: RunOptions;
+  /** Until this value of `performance.now()`, a backup waits for other runs. */
+  readonly #patientUntilMs: number;
   #statusRows: ClusterStatusRows | null = null;
 
   /** @throws DeployError if cluster.yaml names no place for backups */
@@ -64,6 +74,8 @@ export class BackupConnections {
     const { cluster } = options.desired;
     const { user = ROOT_USER, fe_ports, timeouts } = cluster;
     this.#options = options;
+    const isBackup = options.mode === 'backup' && !options.dryRun;
+    this.#patientUntilMs = performance.now() + (isBackup ? BACKUP_LOCK_FACTOR * timeouts.lock * 1000 : 0);
     this.machines = new ClusterMachines(options);
 
     const { settings, bucket } = openBackupLocation(options, this.machines);
@@ -113,6 +125,7 @@ export class BackupConnections {
     onProgress({ host: null, service: null, activity: 'observing' });
     this.sql.close();
     await this.connect();
+    await this.#awaitOtherRun();
 
     const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
     if (rows.known) {
@@ -128,6 +141,21 @@ export class BackupConnections {
       message: `No ${mode} was begun, because ${rows.reason}.`,
       hint: `Start the FEs that are down. ${quoteCommand('diagnose')} says why they are.`,
     });
+  }
+
+  /** Waits while another run holds the cluster. That run may be restarting the leader, or changing the release. */
+  async #awaitOtherRun(): Promise<void> {
+    const { onProgress, signal } = this.#options;
+    const findHolder = () => [...reachedMachines(this.hosts).values()].find(({ lock }) => lock !== null)?.lock;
+
+    for (let holder = findHolder(); holder && performance.now() < this.#patientUntilMs; holder = findHolder()) {
+      onProgress({ host: null, service: null, activity: `waiting for the lock of ${holder.run} (${holder.actor})` });
+      await sleep(LOCK_POLL_MS, undefined, { signal }).catch(() => undefined);
+      if (signal.aborted) throw new DeployError(CANCELLED_BEFORE_JOB);
+
+      // The other run may have rebooted a machine.
+      await this.connect();
+    }
   }
 
   /** The cluster as `observe` has found it. After `connect` alone, only the disks of the machines tell its id. */
@@ -171,8 +199,12 @@ export class BackupConnections {
    * @param changedAddresses the addresses of the machines that `work` changes
    */
   async underLock<T>(work: () => Promise<T>, changedAddresses: readonly string[] = []): Promise<T> {
+    const { cluster } = this.#options.desired;
+    const patientSeconds = Math.round((this.#patientUntilMs - performance.now()) / 1000);
+    const timeouts = { ...cluster.timeouts, lock: Math.max(cluster.timeouts.lock, patientSeconds) };
+    const options = { ...this.#options, desired: { cluster: { ...cluster, timeouts } } };
     const lock = () =>
-      lockHosts(this.#options, this.machines, initialObservedState(this.hosts, this.#statusRows), changedAddresses);
+      lockHosts(options, this.machines, initialObservedState(this.hosts, this.#statusRows), changedAddresses);
 
     try {
       await lock().catch(async error => {

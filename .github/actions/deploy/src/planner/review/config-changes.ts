@@ -155,7 +155,7 @@ const settingsOfCluster = ({
 }: ClusterJson): Values => ({
   allow_outage: String(allow_outage),
   max_unavailable: String(max_unavailable ?? NONE),
-  interrupt_jobs: String(interrupt_jobs !== false),
+  interrupt_jobs: String(interrupt_jobs === true),
   restart_window: restart_window ?? NONE,
   skip_metadata_image: skip_metadata_image ? version : NONE,
   accept_warnings: accept_warnings?.join(', ') ?? NONE,

@@ -103,7 +103,10 @@ const sqlOperations = {
   addToBlacklist: blacklistChange('blacklisting the node', id => ({ backend_id: id, automatic: false })),
   removeFromBlacklist: blacklistChange('ending the blacklisting of the node', () => null),
   /** Waits a limited time for the running loads to end, because a load keeps using the BEs that it began with. */
-  awaitLoads: kind({ nameInErrors: 'waiting for running loads', worldAfter: world => world }),
+  awaitLoads: kind<{ readonly is_node_back?: true }>({
+    nameInErrors: 'waiting for running loads',
+    worldAfter: world => world,
+  }),
   pauseLoads: kind<OnLoads>({
     nameInErrors: 'pausing routine loads',
     worldAfter: (world, { jobs }) => withLoadState(world, jobs, 'by-hand'),

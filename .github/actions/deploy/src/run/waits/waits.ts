@@ -1,29 +1,18 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, adviceAt, anyOf, DEPLOY, singleWay, waiting, way, yamlKey } from '#compiler/health/way-out.ts';
+import { type Advice, adviceAt, anyOf } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { diagnoseFromLog } from '../../diagnose/diagnose.ts';
 import { adviceOfDiagnosis } from '../../diagnose/diagnosis.ts';
 import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../../diagnose/logs.ts';
 import { hasRefusedMetadata } from '../../diagnose/refused-metadata.ts';
-import {
-  allBackends,
-  allFrontends,
-  type ClusterNode,
-  type ClusterView,
-  type FeNode,
-  holdsNoTablets,
-} from '../../planner/world/cluster-view.ts';
+import type { ClusterNode, ClusterView, FeNode } from '../../planner/world/cluster-view.ts';
 import { DIAGNOSE } from '../../planner/world/nodes/node-advice.ts';
 import { isDown } from '../../planner/world/nodes/node-state.ts';
 import { isProxyOrMonitoringService } from '../../planner/world/nodes/placement.ts';
 import { canElectLeaderWithout } from '../../planner/world/nodes/quorum.ts';
 import { planProblem, type Refusal } from '../../planner/world/refusal.ts';
-import { type PlannerDecision, type Step, stoppedNodes } from '../../planner/world/step.ts';
-import type { RunningJobs } from '../../remote/starrocks/loads/running-jobs.ts';
-import type { ConvergeOptions, FleetOperations } from '../converge-types.ts';
+import type { PlannerDecision, Step } from '../../planner/world/step.ts';
+import type { FleetOperations } from '../converge-types.ts';
 
 /** Measures how long a wait has made no progress. */
 export class WaitTimer {
@@ -226,97 +215,3 @@ export const withAdviceOfWait = (problem: Problem, { advice }: Extract<PlannerDe
   advice === undefined || problem.hint?.includes(advice.hint) === true
     ? problem
     : { ...problem, hint: anyOf(problem.hint ?? null, advice).hint };
-
-interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
-  readonly readRunningJobs: (leader: string) => Promise<KnownOrUnknown<RunningJobs>>;
-  /** The total time that one run may spend waiting for StarRocks jobs. */
-  readonly totalWaitLimitMs: number;
-  /** Whether the run may restart nodes once `totalWaitLimitMs` is used up, even if jobs still run. */
-  readonly mayInterruptJobs: boolean;
-  readonly pollMs?: number;
-}
-
-/**
- * Delays node restarts while StarRocks runs jobs that a restart would make start over, such as schema changes, loads
- * and backups. All such waits of a run share one time limit.
- */
-export class RunningJobWaiter {
-  readonly #options: JobWaiterOptions;
-  #remainingWaitMs: number;
-  #disturbedJobs: KnownOrUnknown<RunningJobs> | null = null;
-
-  constructor(options: JobWaiterOptions) {
-    this.#options = options;
-    this.#remainingWaitMs = options.totalWaitLimitMs;
-  }
-
-  /**
-   * Waits for running jobs that these steps would disturb. Returns true if it has waited, so that the caller observes
-   * the cluster again. Returns a problem if the steps must not start.
-   */
-  readonly waitBeforeSteps = async (steps: readonly Step[], view: ClusterView): Promise<boolean | Problem> => {
-    const { readRunningJobs, onProgress, signal, totalWaitLimitMs, mayInterruptJobs, pollMs = 2000 } = this.#options;
-    const leader = view.rows?.leader ?? null;
-    // No job can end while a recovery holds the writes back.
-    if (leader === null || view.request.intent === 'recover' || !disturbsJobs(steps, view)) return false;
-
-    let jobs = await readRunningJobs(leader);
-    if (areKnownToBeNone(jobs)) return false;
-
-    // A run that may interrupt jobs does not wait for a list that a leader with protected metrics never shows.
-    const stopsWaiting = this.#remainingWaitMs <= 0 || (mayInterruptJobs && !jobs.known);
-    if (stopsWaiting) {
-      if (!mayInterruptJobs) return jobsRunningProblem(jobs, totalWaitLimitMs / 1000);
-      this.#disturbedJobs = jobs;
-      return false;
-    }
-
-    while (!areKnownToBeNone(jobs) && this.#remainingWaitMs > 0 && !signal.aborted) {
-      onProgress({ host: null, service: null, activity: `waiting until these have finished: ${jobListText(jobs)}` });
-      const pollStartMs = performance.now();
-      await sleep(Math.min(pollMs, this.#remainingWaitMs));
-      jobs = await readRunningJobs(leader);
-      this.#remainingWaitMs -= performance.now() - pollStartMs;
-    }
-    return true;
-  };
-
-  /** A warning for the report that names the jobs that still ran when nodes were restarted; [] if there were none. */
-  get notes(): string[] {
-    if (this.#disturbedJobs === null) return [];
-    return [
-      `Nodes were restarted while these still ran: ${jobListText(this.#disturbedJobs)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
-    ];
-  }
-}
-
-const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number): Refusal => ({
-  code: 'E_JOBS_RUNNING',
-  host: null,
-  step: 'wait',
-  message: `Nodes were not restarted, because these still ran after ${seconds} s: ${jobListText(jobs)}.`,
-  blocks: 'run',
-  ...anyOf(
-    way`${waiting('wait until they have finished')} and ${DEPLOY} again,`,
-    way`or raise ${yamlKey('timeouts.jobs')}.`,
-    singleWay(
-      { edit: 'set', key: 'interrupt_jobs', value: true },
-      'To restart nodes anyway, remove `interrupt_jobs: false` from cluster.yaml.',
-    ),
-  ),
-});
-
-const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;
-
-const jobListText = (jobs: KnownOrUnknown<RunningJobs>): string =>
-  jobs.known
-    ? [...jobs.value].map(([kind, count]) => plural(count, kind)).join(', ')
-    : `any jobs that the leader did not show (${jobs.reason})`;
-
-/** Whether the steps would disturb running StarRocks jobs: they stop a live BE, which runs jobs, or the leader FE. */
-function disturbsJobs(steps: readonly Step[], view: ClusterView): boolean {
-  const stops = stoppedNodes(steps.flatMap(step => step.operations));
-  const backends = allBackends(view).filter(node => !holdsNoTablets(node));
-  const leaders = allFrontends(view).filter(node => node.host.address === view.rows?.leader);
-  return [...backends, ...leaders].some(node => stops.has(node.key) && node.row !== null && !isDown(node));
-}

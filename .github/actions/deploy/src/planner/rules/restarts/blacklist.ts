@@ -74,7 +74,7 @@ export function blacklistOperations(view: ClusterView, node: BeNode): readonly O
   return [
     recordBlacklisting(node, frontendsOnRecord),
     { kind: 'sql', statement: { kind: 'addToBlacklist', ...nodeHostAndPort(node), frontends } },
-    AWAIT_LOADS,
+    { kind: 'sql', statement: { kind: 'awaitLoads' } },
   ];
 }
 
@@ -97,7 +97,7 @@ export function whileBlacklisted(view: ClusterView, node: BeNode, stop: readonly
   ];
 }
 
-const AWAIT_LOADS: Operation = { kind: 'sql', statement: { kind: 'awaitLoads' } };
+const AWAIT_LOADS_AFTER_RETURN: Operation = { kind: 'sql', statement: { kind: 'awaitLoads', is_node_back: true } };
 
 const recordBlacklisting = ({ host, service }: BeNode, frontends: readonly string[]): Operation => ({
   kind: 'writeBlacklisted',
@@ -118,7 +118,7 @@ const removeFromBlacklists = (node: BeNode, frontends: readonly string[]): Opera
  */
 function readmitStep(node: BeNode, frontends: readonly string[], unreadFrontends: readonly string[] = []): Step {
   const removal = frontends.length === 0 ? [] : [removeFromBlacklists(node, frontends)];
-  const operations = [...removal, AWAIT_LOADS, recordBlacklisting(node, unreadFrontends)];
+  const operations = [...removal, AWAIT_LOADS_AFTER_RETURN, recordBlacklisting(node, unreadFrontends)];
   return nodeStep(node, 'readmit', 'it was taken out for a stop', operations);
 }
 

@@ -53,7 +53,7 @@ export class LiveStatements {
     const leader = rows.known ? (rows.value.leader ?? rows.value.answering_fe) : null;
 
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
-    if (statement.kind === 'awaitLoads') return this.#awaitLoads(leader, watcher);
+    if (statement.kind === 'awaitLoads') return this.#awaitLoads(statement, leader, watcher);
     if (statement.kind === 'replaceLeader') return this.#replaceLeader(statement, rows, watcher);
 
     // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
@@ -86,12 +86,19 @@ export class LiveStatements {
     });
   }
 
-  #awaitLoads(leader: string | null, watcher?: ProgressAndAbortOptions): Promise<void> {
+  #awaitLoads(
+    { is_node_back }: Extract<SqlStatement, { kind: 'awaitLoads' }>,
+    leader: string | null,
+    watcher?: ProgressAndAbortOptions,
+  ): Promise<void> {
     const readLoads = async (databases: readonly Database[] | null) => {
       const answer = await this.#access.askLeader(leader, sql => readOpenTransactions(sql, databases));
       return answer.known ? answer.value : null;
     };
-    return this.runningLoadsWaiter.wait(readLoads, watcher);
+
+    const { interrupt_jobs, timeouts } = this.#access.desired;
+    const protectsLoads = is_node_back !== true && interrupt_jobs !== true;
+    return this.runningLoadsWaiter.wait(readLoads, watcher, protectsLoads ? timeouts.jobs * 1000 : undefined);
   }
 
   async #replaceLeader(

@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
+import { DeployError } from '../../../base/error.ts';
+import { jobsRunningProblem } from '../../../planner/world/loads/jobs-running.ts';
 import type { OpenTransaction } from '../../../planner/world/replicas/drain-facts.ts';
 import {
   type FeQueryOptions,
@@ -14,14 +16,14 @@ import { httpGet } from '../nodes/node-http.ts';
 import type { SqlConnection } from '../session/client.ts';
 import type { SqlRow } from '../session/rows.ts';
 import { errorMessageWithoutPeriod, SqlFailure } from '../session/sql-failure.ts';
-import { databasesOf } from './open-transactions.ts';
+import { databasesOf, readOpenTransactions } from './open-transactions.ts';
 
 /** Numbers of running jobs that the restart of a BE or of the leader would set back, by kind. */
 export type RunningJobs = ReadonlyMap<string, number>;
 
 /**
  * Patterns for the lines of the leader's /metrics page that count running jobs (MetricRepo.java). These cover all
- * databases, so one request is enough. Stream loads and INSERTs are left out: they are short, and on a busy cluster
+ * databases, so one request is enough. Stream loads and INSERTs are left out: most are short, and on a busy cluster
  * some always run.
  */
 const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
@@ -29,6 +31,8 @@ const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
   ['rollup', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="ROLLUP").*\} (\d+)/],
   ['load', /^starrocks_fe_job\{(?=.*type="(?:BROKER|SPARK)")(?=.*state="(?:ETL|LOADING)").*\} (\d+)/],
 ];
+
+const RUNNING_INSERTS = /^starrocks_fe_job\{(?=.*type="INSERT")(?=.*state="LOADING").*\} [1-9]/m;
 
 const METRICS_BYTES = 16 * 2 ** 20;
 
@@ -38,15 +42,18 @@ export async function observeRunningJobs(
   { http_port, ...options }: FeQueryOptions & { readonly http_port: number },
 ): Promise<KnownOrUnknown<RunningJobs>> {
   const place = { host: leader.address, port: http_port, path: '/metrics' };
-  const metrics = withStreamsToNodePort(leader, http_port, options, async connect => {
+  const reading = withStreamsToNodePort(leader, http_port, options, async connect => {
     const { status, body } = await httpGet(await connect(), place, METRICS_BYTES);
-    return status === 200 ? knownValue(countJobsInMetrics(body)) : unknownWithReason(`/metrics answers with ${status}`);
+    return status === 200 ? knownValue(body) : unknownWithReason(`/metrics answers with ${status}`);
   });
 
-  const parts = await Promise.all([
-    metrics.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
+  const [metrics, backups] = await Promise.all([
+    reading.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
     queryFeOrFailureReason(leader, options, countRunningBackups),
   ]);
+  const parts = [mapKnown(metrics, countJobsInMetrics), backups];
+  if (metrics.known && RUNNING_INSERTS.test(metrics.value))
+    parts.push(await queryFeOrFailureReason(leader, options, countLongLoads));
 
   const jobs = new Map(parts.flatMap(part => (part.known ? [...part.value] : [])));
   return parts.find(part => !part.known && jobs.size === 0) ?? knownValue(jobs);
@@ -61,6 +68,13 @@ export function countJobsInMetrics(metrics: string): RunningJobs {
     }
   }
   return counts;
+}
+
+/** Counts the loads that have already run for longer than a node takes to stop, such as a large INSERT. */
+export async function countLongLoads(sql: SqlConnection): Promise<RunningJobs> {
+  const open = await readOpenTransactions(sql, null);
+  const count = open.filter(({ is_prepared, age_seconds }) => !is_prepared && age_seconds > BE_STOP_SECONDS).length;
+  return new Map(count === 0 ? [] : [['long load', count]]);
 }
 
 /**
@@ -148,10 +162,14 @@ export class RunningLoadsWaiter {
   /**
    * Waits until the loads that are open now have ended, or the time limit has passed.
    * @param read reads the open loads; it returns null if the leader does not answer
+   * @param protectedMs set if no load may be interrupted: the wait for those that still write may then last this long.
+   * A prepared transaction has all its rows, so it needs no protection.
+   * @throws DeployError E_JOBS_RUNNING if a protected load outlasts the wait
    */
   async wait(
     read: (databases: readonly Database[] | null) => Promise<readonly OpenTransaction[] | null>,
     { onProgress, signal }: ProgressAndAbortOptions = {},
+    protectedMs?: number,
   ): Promise<void> {
     const { limitMs, minimumWaitMs, pollMs } = this.#timing;
     const beganAtMs = performance.now();
@@ -161,8 +179,12 @@ export class RunningLoadsWaiter {
     let initial = await read(null);
     while (initial === null && !isOver()) initial = await sleep(pollMs).then(() => read(null));
 
-    let pending = (initial ?? []).filter(({ id }) => !this.#overdue.has(id));
-    while (pending.length > 0 && !isOver()) {
+    const isProtected = ({ is_prepared }: OpenTransaction): boolean => protectedMs !== undefined && !is_prepared;
+    const isAwaited = (load: OpenTransaction): boolean =>
+      !isOver() || (isProtected(load) && elapsedMs() < (protectedMs ?? 0) && signal?.aborted !== true);
+
+    let pending = (initial ?? []).filter(load => isProtected(load) || !this.#overdue.has(load.id));
+    while (pending.some(isAwaited)) {
       // A load that has lasted long is not asked about as often.
       await sleep(Math.min(Math.max(pollMs, elapsedMs() / 4), 8 * pollMs));
       const pendingIds = new Set(pending.map(({ id }) => id));
@@ -173,6 +195,12 @@ export class RunningLoadsWaiter {
         onProgress?.(`${plural(pending.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name}`);
     }
     if (signal?.aborted === true) return;
+
+    const unfinished = pending
+      .filter(isProtected)
+      .map(({ label, database }) => `the load ${label} in ${database.name}`);
+    if (unfinished.length > 0)
+      throw new DeployError(jobsRunningProblem(abbreviateList(unfinished, 3), Math.round(elapsedMs() / 1000)));
 
     for (const load of pending) this.#overdue.set(load.id, load);
     await sleep(Math.max(0, minimumWaitMs - elapsedMs()));

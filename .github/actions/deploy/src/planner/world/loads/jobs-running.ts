@@ -1,0 +1,16 @@
+import { anyOf, DEPLOY, waiting, way, yamlKey, yamlLine } from '#compiler/health/way-out.ts';
+import type { Refusal } from '../refusal.ts';
+
+/** The refusal of a restart that would interrupt jobs. @param jobs names them, such as `1 backup, 2 loads` */
+export const jobsRunningProblem = (jobs: string, waitedSeconds: number): Refusal => ({
+  code: 'E_JOBS_RUNNING',
+  host: null,
+  step: 'wait',
+  message: `Nodes were not restarted, because these still ran after ${waitedSeconds} s: ${jobs}.`,
+  blocks: 'run',
+  ...anyOf(
+    way`${waiting('wait until they have finished')} and ${DEPLOY} again,`,
+    way`or raise ${yamlKey('timeouts.jobs')}.`,
+    way`To restart nodes anyway, write ${yamlLine('interrupt_jobs', true)} into cluster.yaml.`,
+  ),
+});
