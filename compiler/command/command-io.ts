@@ -20,8 +20,11 @@ export function readFileOrThrowWithHint(file: string, hint: string): Buffer {
 export const readClusterFile = (file: string): Buffer =>
   readFileOrThrowWithHint(file, 'Name another file with --cluster FILE.');
 
-/** Runs a command and returns its exit code. Prints refusals and disk errors as one line instead of throwing them. */
-export function runCompilerCommand(command: () => number): number {
+/**
+ * Runs a command and returns its exit code. Prints refusals and disk errors as one line instead of throwing them.
+ * @param onFailure gets the text of such a line
+ */
+export function runCompilerCommand(command: () => number, onFailure?: (text: string) => void): number {
   try {
     return command();
   } catch (error) {
@@ -33,6 +36,7 @@ export function runCompilerCommand(command: () => number): number {
     // Further lines may be a draft of cluster.yaml, which must stay as it is.
     if (text.includes('\n')) process.stderr.write(`error: ${text}\n`);
     else writeMessage(process.stderr, `error: ${text}\n`);
+    onFailure?.(text);
     return 1;
   }
 }

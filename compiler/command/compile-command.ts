@@ -48,8 +48,7 @@ function runCompile(options: CompileOptions): number {
   const context = readCompileContext(options);
   const compiled = compile({ ...context, file: options.cluster, text, previousFile });
 
-  if (options.json === true) process.stdout.write(renderAsJson(compiled.diagnostics));
-  else {
+  if (options.json !== true) {
     const textsByFile = new Map([
       [options.cluster, decodeText(text)],
       [previousFile, previous ?? ''],
@@ -59,10 +58,23 @@ function runCompile(options: CompileOptions): number {
     if (spellingSummary !== null) printToStdout(spellingSummary);
   }
   warnOfMisnamedClusterFiles(repositoryRootOf(options.cluster));
+
+  // The JSON comes last: a failure to write the files prints JSON of its own.
+  const exitCode = writeOrCheckOutput(out, options, compiled, context.writtenFiles);
+  if (options.json === true) process.stdout.write(renderAsJson(compiled.diagnostics));
+  return exitCode;
+}
+
+function writeOrCheckOutput(
+  out: string,
+  options: CompileOptions,
+  compiled: CompileResult,
+  writtenFiles: EarlierCompiles['writtenFiles'],
+): number {
   if (compiled.files === null) return 1;
 
   const onDisk = readCompiledFolder(out, compiled.files);
-  const changes = compareWithCompiled(compiled.files, onDisk, context.writtenFiles);
+  const changes = compareWithCompiled(compiled.files, onDisk, writtenFiles);
   if (options.check !== true) {
     writeOutput(out, options, compiled, changes);
     return 0;
@@ -173,9 +185,9 @@ export const compileWithBriefOutput = (options: Pick<CompileOptions, 'cluster' |
   runCompilerCommand(() => runCompile({ ...options, brief: true }));
 
 /** Compiles once, and with `watch` again after each save. @returns the exit code of the first compile */
-export const compileOrWatch = (options: CompileOptions): number =>
+export const compileOrWatch = (options: CompileOptions, onFailure?: (text: string) => void): number =>
   runCompilerCommand(() => {
     // Watch before the first compile, or a save during it would be lost.
     if (options.watch === true) watchCluster(options);
     return runCompile(options);
-  });
+  }, onFailure);

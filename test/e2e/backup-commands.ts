@@ -56,7 +56,7 @@ export class BackupCommands {
   }
 
   #start(line: string, incident?: Incident) {
-    const words = [...program(), ...line.split(' '), '--json', '--identity', this.#project.keepKey()];
+    const words = [...program(), ...line.split(' '), '--yes', '--json', '--identity', this.#project.keepKey()];
     const env = { PATH: process.env['PATH'], ...this.#project.env };
     const child = spawn(process.execPath, words, { cwd: this.#project.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
     const said = { stdout: '', stderr: '' };

@@ -309,7 +309,7 @@ describe('a cluster that the Action has deployed', () => {
 
   it.each(['register', 'drop', 'adopt'])('needs no change from `%s`, which touches no container', async verb => {
     const before = containers();
-    const { code, stdout } = await command(verb, [...files(), '--reason', 'a look']);
+    const { code, stdout } = await command(verb, [...files(), '--reason', 'a look', '--yes']);
     const unchanged = addresses().map(address => `${address}  unchanged\n`);
     expect([code, stdout]).toEqual([0, expect.stringContaining(unchanged.join(''))]);
     expect(containers()).toEqual(before);
@@ -505,7 +505,7 @@ describe('restart', () => {
     const before = await starts();
     const others = containers().filter(one => !one.startsWith('127.0.0.182 starrocks-be'));
     const started = vi.spyOn(container(1, 'starrocks-be'), 'start');
-    const { code, stdout } = await command('restart', [...files(), ...wanted, '--reason', 'it felt slow']);
+    const { code, stdout } = await command('restart', [...files(), ...wanted, '--reason', 'it felt slow', '--yes']);
     expect([code, stdout]).toEqual([0, expect.stringMatching(/^done {6}restart starrocks-be on 127\.0\.0\.182 /)]);
     expect(started).toHaveBeenCalledTimes(1);
     const after = await starts();
@@ -546,7 +546,7 @@ describe('a BE that somebody stops', () => {
     const wanted = [...files(), '--hosts', '127.0.0.183', '--service', 'starrocks-be'];
     expect((await command('stop', wanted)).stderr).toContain('E_NO_REASON');
     expect(container(2, 'starrocks-be').status).toBe('running');
-    const { code, stdout } = await command('stop', [...wanted, '--reason', 'a new disk']);
+    const { code, stdout } = await command('stop', [...wanted, '--reason', 'a new disk', '--yes']);
     expect([code, stdout]).toEqual([0, expect.stringContaining('sandbox: stop finished on 1 host.')]);
     expect(container(2, 'starrocks-be').status).toBe('exited');
   });
@@ -626,7 +626,7 @@ describe('logs', () => {
 });
 
 describe('the `unlock` command', () => {
-  const free = () => command('unlock', [...files(), '--reason', 'its run is gone']);
+  const free = () => command('unlock', [...files(), '--reason', 'its run is gone', '--yes']);
   const lock = (index: number) => join(host(index).deployDir, '.lock');
   const isFree = (index: number): boolean => {
     try {
@@ -656,7 +656,7 @@ describe('the `unlock` command', () => {
       '#!/bin/sh\n[ "$1" != restart ] || { : >"$0.hangs"; exec sleep 600; }\nexec "$0.real" "$@"\n',
     );
     chmodSync(docker, 0o755);
-    const wanted = ['--hosts', '127.0.0.182', '--service', 'starrocks-be', '--reason', 'Docker will hang'];
+    const wanted = ['--hosts', '127.0.0.182', '--service', 'starrocks-be', '--reason', 'Docker will hang', '--yes'];
     const { child, over } = begin('npm', words('restart', [...files(), ...wanted]), person());
     try {
       await vi.waitUntil(() => existsSync(`${docker}.hangs`), { timeout: 60_000 });
@@ -673,7 +673,7 @@ describe('the `unlock` command', () => {
           /^unlock: E_LOCKED 127\.0\.0\.182 is locked by .*ada@laptop .+which still runs: .*sleep \(\d+\).*\n +Wait until that run ends/m,
         ),
       ]);
-      const second = await command('restart', [...files(), ...wanted, '--timeouts', 'lock=0']);
+      const second = await command('restart', [...files(), ...wanted, '--timeouts', 'lock=0', '--yes']);
       expect([second.code, second.stdout]).toEqual([1, expect.stringMatching(/E_LOCKED .+ada@laptop \(ada, commit /)]);
       expect([isFree(0), isFree(1)]).toEqual([false, false]);
     } finally {

@@ -86,6 +86,11 @@ it('a dry run leaves no record', async () => {
 
 it.each(RECORDED_TASKS)('%j leaves one record', async (words, shown) => {
   const before = await records();
+  if (words.includes('--yes')) {
+    const unconfirmed = await outputIn(project, [...words.filter(word => word !== '--yes'), '--json']);
+    expect(JSON.parse(unconfirmed.stdout)).toMatchObject({ problems: [{ code: 'E_NO_CONSENT' }] });
+  }
+
   await run(words);
   const [newest, ...others] = await records();
   expect([newest?.mode, others]).toEqual([words[0], before]);

@@ -135,7 +135,7 @@ describe('a cluster', () => {
     const key = { SSH_PRIVATE_KEY: sandbox.privateKey };
     expect(await run(home, ['node', resolve(BUILT), 'init'])).toMatchObject({ status: 0 });
     expect(await run(home, ['npm', 'run', 'compile'])).toMatchObject({ status: 0 });
-    const deployed = await run(home, ['npm', 'run', 'deploy'], key);
+    const deployed = await run(home, ['npm', 'run', 'deploy', '--', '--yes'], key);
     expect(deployed).toMatchObject({
       status: 0,
       stdout: expect.stringContaining(asDeclaredOn(3)),

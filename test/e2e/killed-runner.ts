@@ -23,7 +23,7 @@ export function killedAt(
     '--identity',
     key,
   ];
-  const runner = spawn(process.execPath, [...program(), ...command.split(' '), ...files], {
+  const runner = spawn(process.execPath, [...program(), ...command.split(' '), '--yes', ...files], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...project.env },
   });

@@ -103,7 +103,7 @@ describe('the CLI under different Node and npm versions, which it downloads', ()
 
     const mistyped = await run(own, ['npm', 'run', 'deploy', '--dryrun'], env);
     expect(mistyped).toMatchObject({ code: 1, said: expect.stringMatching(/deploy has no --dryrun|Unknown cli flag/) });
-    const deployed = await run(own, ['npm', 'run', 'deploy'], env);
+    const deployed = await run(own, ['npm', 'run', 'deploy', '--', '--yes'], env);
     expect(deployed).toMatchObject({ code: 0, said: expect.stringContaining(asDeclaredOn(3)) });
     const status = await run(own, ['npm', 'run', '--silent', 'status', '--', '--json'], env);
     expect(JSON.parse(status.stdout), status.said).toMatchObject({ outcome: 'converged' });

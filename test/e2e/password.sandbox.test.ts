@@ -42,7 +42,7 @@ function change(old: string, wanted: string, answer?: string): Promise<{ code: n
   const files = ['--generated', project.generated, '--cluster', join(project.folder, 'cluster.yaml')];
   const words = [process.execPath, ...program(), 'password', ...files, '--identity', project.keepKey()];
   const inTerminal = ['script', '--quiet', '--return', '--command', words.map(shellQuote).join(' '), '/dev/null'];
-  const [command = '', ...args] = answer === undefined ? words : inTerminal;
+  const [command = '', ...args] = answer === undefined ? [...words, '--yes'] : inTerminal;
   const child = spawn(command, args, {
     env: { PATH: process.env['PATH'], USER: 'ada', STARROCKS_PASSWORD: old, STARROCKS_PASSWORD_NEW: wanted },
   });

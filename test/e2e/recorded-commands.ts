@@ -4,9 +4,9 @@ import type { Verb } from '#deploy/base/verbs.ts';
 export const RECORDED_TASKS: readonly (readonly [words: readonly string[], shown: string])[] = [
   [['backup'], 'backed up'],
   [['restore', 'sales.orders'], 'sales.orders'],
-  [['restore', 'sales.orders', '--swap'], 'sales.orders has the data of the backup'],
+  [['restore', 'sales.orders', '--swap', '--yes'], 'sales.orders has the data of the backup'],
   [['exec', 'TOKEN=private-word echo private-word'], 'run echo on'],
-  [['password'], "set root's password"],
+  [['password', '--yes'], "set root's password"],
 ];
 
 /** `executeRun` records these together. The same story checks that each is a run of the planner. */

@@ -15,9 +15,9 @@ export const RECOVERY_DEFAULTS = {
   fe_env: { STANDIN_TABLETS_ON_DISK: 'kept' },
 };
 
-/** Runs `npm run repair -- WORDS --json` in the clone. */
+/** Runs `npm run repair -- WORDS --yes --json` in the clone. */
 export async function repairIn({ project }: LabCluster, words: string): Promise<RunReport> {
-  const all = [...program(), ...words.split(' '), '--identity', project.keepKey(), '--json'];
+  const all = [...program(), ...words.split(' '), '--identity', project.keepKey(), '--yes', '--json'];
   const { stdout, stderr } = await $({
     cwd: project.folder,
     nothrow: true,

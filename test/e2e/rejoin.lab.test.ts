@@ -38,7 +38,7 @@ describeInLab('nodes whose files are damaged', () => {
   /** Runs `npm run repair -- WORDS` in the clone. */
   async function repair(words: readonly string[]): Promise<{ readonly code: number | null; readonly said: string }> {
     const cwd = cluster.project.folder;
-    const all = [...program(), ...words, '--identity', cluster.project.keepKey()];
+    const all = [...program(), ...words, '--yes', '--identity', cluster.project.keepKey()];
     const { exitCode, stdall } = await $({ cwd, nothrow: true, quiet: true })`${process.execPath} ${all}`;
     return { code: exitCode, said: stdall };
   }

@@ -62,7 +62,7 @@ const nodes = () =>
 /** Deploys with the program in the repository, and returns the nodes that have started meanwhile. */
 async function deploy(person: Person): Promise<string[]> {
   const before = new Map(nodes().map(({ name, startedAt }) => [name, startedAt]));
-  expect(await type(person, 'npm run deploy')).not.toMatch(/has been changed|uncommitted|undoes/);
+  expect(await type(person, 'npm run deploy -- --yes')).not.toMatch(/has been changed|uncommitted|undoes/);
   return nodes().flatMap(({ name, startedAt }) => (before.get(name) === startedAt ? [] : name));
 }
 
@@ -145,7 +145,7 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
     await commit('ann', 'More cores (#1)');
     await type('ann', 'git push -q');
     await type('bob', 'git switch -qc versions');
-    expect(await type('bob', 'npm run deploy', 1)).toContain('E_NOT_A_DESCENDANT');
+    expect(await type('bob', 'npm run deploy -- --yes', 1)).toContain('E_NOT_A_DESCENDANT');
     await type('bob', 'git pull -q origin trunk');
     await edit('bob', 'tablet_max_versions: 900', 'tablet_max_versions: 800');
     await commit('bob', 'Fewer versions');
@@ -167,7 +167,7 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
   it('with a second cluster, the printed command starts a stopped node', async () => {
     await type('bob', 'starrocks-ha init --cluster staging --hosts 127.0.97.99; npm run compile');
     await commit('bob', 'Staging');
-    const stop = `stop --cluster sandbox --hosts ${sandbox.hosts[2]?.address} --reason test`;
+    const stop = `stop --cluster sandbox --hosts ${sandbox.hosts[2]?.address} --reason test --yes`;
     await type('bob', `starrocks-ha ${stop} --service starrocks-be`);
     const said = await type('bob', 'starrocks-ha diagnose --cluster sandbox || true');
     const [, printed] = /`(starrocks-ha start.*?)`/.exec(said) ?? [];
@@ -178,7 +178,7 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
 
   it('a deploy without a step warns of an uncommitted `maintenance: true`, and commits it in a terminal', async () => {
     await edit('bob', /^( +)be_conf: \{ num_cores/m, '$1maintenance: true,\n$&');
-    expect(await type('bob', 'starrocks-ha deploy --cluster sandbox')).toContain('This change is uncommitted');
+    expect(await type('bob', 'starrocks-ha deploy --cluster sandbox --yes')).toContain('This change is uncommitted');
     const words = ['starrocks-ha', 'deploy', '--cluster', 'sandbox'];
     const answer = (reply: string) => dialogue(words, { 'Commit it?': reply }, { cwd: folderOf('bob'), env });
     expect((await answer('n')).text).toContain('the next deploy from main reverts it');
@@ -190,7 +190,7 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
     await type('bob', 'git revert --no-edit HEAD; git rm -rq clusters; rm -rf clusters; npm run compile');
     await commit('bob', 'No staging');
     const before = nodes();
-    await type('bob', 'starrocks-ha deploy');
+    await type('bob', 'starrocks-ha deploy --yes');
     expect(nodes()).toEqual(before);
   });
 

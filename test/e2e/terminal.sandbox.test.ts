@@ -145,7 +145,7 @@ describe('the command line, run on a cluster of two machines', () => {
     await git('commit', '-q', '-m', 'first');
     const plan = await command('plan', ...files());
     expect([plan.code, plan.stdout]).toEqual([2, expect.stringContaining('bootstrap the cluster on')]);
-    const deploy = await command('deploy', ...files());
+    const deploy = await command('deploy', '--yes', ...files());
     expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining(AS_DECLARED)]);
     // Without a terminal, each operation of a host gets its own line.
     expect(deploy.stderr).toMatch(/^bootstrap the cluster on 127\.0\.0\.201$/m);
@@ -215,7 +215,7 @@ describe('the command line, run on a cluster of two machines', () => {
     // On a terminal, one line is drawn again and again.
     expect(live.stdout.replaceAll('\u001b', 'ESC')).toMatch(/ESC\[1AESC\[Jcluster: \w/);
     await git('checkout', '-q', 'HEAD~1');
-    const { code, stdout } = await command('deploy', ...files());
+    const { code, stdout } = await command('deploy', '--yes', ...files());
     expect([code, stdout]).toEqual([1, expect.stringContaining('E_NOT_A_DESCENDANT')]);
     await git('checkout', '-q', 'main');
   });
@@ -224,6 +224,33 @@ describe('the command line, run on a cluster of two machines', () => {
     sandbox.hosts.flatMap(({ address, engine }) =>
       engine.containers.flatMap(one => (one.status === 'running' ? [] : [`${address} ${one.service.name}`])),
     );
+
+  it('`stop` in a script without --yes shows its plan, and fails', async () => {
+    const wanted = ['stop', '--reason', 'to see what it would do', ...files()];
+    const title = `stop starrocks-be on ${sandbox.host(1).address}`;
+    const { code, stdout, stderr } = await command(...wanted);
+    expect([code, stdout, stderr]).toEqual([
+      1,
+      expect.stringContaining(title),
+      expect.stringContaining('E_NO_CONSENT'),
+    ]);
+
+    const asJson = await command(...wanted, '--json');
+    expect([asJson.code, JSON.parse(asJson.stdout)]).toMatchObject([
+      1,
+      {
+        outcome: 'refused',
+        problems: [{ code: 'E_NO_CONSENT' }],
+        steps: expect.arrayContaining([expect.objectContaining({ title, outcome: 'planned' })]),
+      },
+    ]);
+    expect(stopped()).toEqual([]);
+  });
+
+  it('`deploy` in a script needs no --yes while it has nothing to do', async () => {
+    const { code, stdout } = await command('deploy', '--json', ...files());
+    expect([code, JSON.parse(stdout).outcome]).toEqual([0, 'unchanged']);
+  });
 
   it('`stop` shows what it would stop, and stops the cluster only after a yes', async () => {
     const wanted = ['--reason', 'a new room', ...files()];
@@ -241,6 +268,9 @@ describe('the command line, run on a cluster of two machines', () => {
   });
 
   it('`deploy` starts the stopped nodes, and asks for confirmation only if there is something to do', async () => {
+    const inScript = await command('deploy', ...files());
+    expect([inScript.code, inScript.stderr, stopped().length]).toEqual([1, expect.stringContaining('E_NO_CONSENT'), 4]);
+
     const deploy = await answering('yes', 'deploy', ...files());
     expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining('Do this?')]);
     expect(stopped()).toEqual([]);

@@ -81,7 +81,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     writeFileSync(join(folder, '.github/workflows/ci.yml'), 'name: ours\n');
     appendFileSync(join(folder, 'README.md'), '\n## Our on-call rota\n');
     await declare({ password: 'default', firewall: 'default' });
-    await succeeds('npm', 'run', '-s', 'deploy');
+    await succeeds('npm', 'run', '-s', 'deploy', '--', '--yes');
     await cluster.client();
     before = await cluster.containers();
     expect(before).toHaveLength(2 * lab().hosts.length);
@@ -103,11 +103,11 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   });
 
   it("the first deploy after the update asks for the decisions on root's password and the ports, and no deploy restarts a node", async () => {
-    const undecided = await run('npm', 'run', '-s', 'deploy');
+    const undecided = await run('npm', 'run', '-s', 'deploy', '--', '--yes');
     expect(undecided).toEqual({ code: 2, said: expect.stringContaining('root has no password') });
     expect(undecided.said).toContain('`firewall: true`');
     await declare({ password: false, firewall: true });
-    await succeeds('npm', 'run', '-s', 'deploy');
+    await succeeds('npm', 'run', '-s', 'deploy', '--', '--yes');
     expect(await cluster.containers()).toEqual(before);
     await succeeds('npm', 'run', '-s', 'plan');
   });
@@ -129,7 +129,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
 
   it('after the update, a changed FE setting restarts each FE and no BE, even with a manual `docker compose up`', async () => {
     await declare({ defaults: { fe_env: { TZ: 'UTC' } } });
-    await succeeds('npm', 'run', '-s', 'deploy');
+    await succeeds('npm', 'run', '-s', 'deploy', '--', '--yes');
     await byHand('docker compose up -d');
     const after = await cluster.containers();
     const touched = after.filter(line => !before.includes(line)).map(line => line.split(' ').slice(0, 2).join(' '));

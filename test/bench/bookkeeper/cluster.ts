@@ -108,7 +108,7 @@ export class BookkeepingCluster {
   }
 
   run(...words: readonly string[]): Promise<CommandRun> {
-    return this.runWith(this.#program, words);
+    return this.runWith(this.#program, [...words, '--yes']);
   }
 
   /** @param program the path of a bundle */

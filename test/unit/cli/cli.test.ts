@@ -71,6 +71,37 @@ describe('standard output', () => {
   );
 });
 
+describe('with --json, a failure before any report', () => {
+  const codesIn = (stdout: string): string[] => JSON.parse(stdout).problems.map(({ code }: { code: string }) => code);
+
+  it.each([
+    ['status', 'E_NO_KEY'],
+    ['history', 'E_NO_KEY'],
+    ['status --hots a', 'E_INPUT'],
+    ['stauts', 'E_INPUT'],
+    ['deploy --hosts=', 'E_INPUT'],
+    ['deploy --plan missing.json', 'E_FILE'],
+  ])('of `%s` prints %s as JSON', (line, code) => {
+    const { status, stdout, stderr } = start([...line.split(' '), '--json']);
+    expect([status, codesIn(stdout), JSON.parse(stdout).outcome]).toEqual([1, [code], 'failed']);
+    expect(stderr).not.toBe('');
+  });
+
+  it('of `compile` prints one document', () => {
+    const words = [...program(), 'compile', '--json', '--cluster', 'missing.yaml'];
+    const { status, stdout } = spawnSync(process.execPath, words, { cwd: home, encoding: 'utf8' });
+    expect([status, codesIn(stdout)]).toEqual([1, ['E_FILE']]);
+  });
+
+  it('is not printed for a word of the program that `exec` runs', () => {
+    const words = [...program(), 'exec', 'lsblk', '--json'];
+    expect(spawnSync(process.execPath, words, { cwd: home, encoding: 'utf8' })).toMatchObject({
+      status: 1,
+      stdout: '',
+    });
+  });
+});
+
 describe('without an SSH key', () => {
   it('`deploy` fails with E_NO_KEY and says how to provide a key', () => {
     const { code, said } = command('deploy');

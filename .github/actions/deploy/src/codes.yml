@@ -454,6 +454,9 @@ runs:
     E_NOT_READY:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
       do: "Run `starrocks-ha diagnose`, or see [lagging replicas](be-restarts.md#unhealthy-tablets-and-lagging-replicas)."
+    E_NO_CONSENT:
+      means: "The command would stop or replace something, and nobody can [confirm its plan](commands.md#output-and-questions)."
+      do: "Add `--yes`."
     E_NO_CONTAINER:
       means: "A node is down and has no container, and this run cannot create one. `docker system prune` removes stopped containers."
       do: "Deploy, which keeps the node's data. If an upgrade [waits for its window](windows.md#which-changes-wait), follow the hint."
@@ -522,6 +525,9 @@ repository:
     E_CONFLICT:
       means: "The workflow `compile` found a conflict outside `generated/`, or somebody's commit on its branch."
       do: "Merge main in a clone, resolve that file, and run `starrocks-ha compile`. Or delete that branch."
+    E_CRASH:
+      means: "The program has met an error that it does not expect."
+      do: "Report this bug, with the lines on standard error."
     E_FILE:
       means: "A file on this machine cannot be read or written."
       do: "Correct the path or its permissions."

@@ -14,6 +14,8 @@ interface VerbDescription {
   readonly kind: 'observe' | 'plan' | 'change';
   /** The confirmation question that a user in a terminal must answer before anything changes. */
   readonly confirmationQuestion?: string;
+  /** The command stops, removes and replaces nothing, so a script may run it without `--yes`. */
+  readonly onlyAdds?: true;
   /** A sentence to print after the result, if the run has changed something. */
   readonly sentenceAfterChange?: string;
   /** A sentence to print after the result, if the run had nothing to do. */
@@ -125,6 +127,7 @@ const DESCRIPTIONS = {
     skipsClusterVerification: true,
     summary: 'add nodes that run and are not registered',
     confirmationQuestion: 'Register them?',
+    onlyAdds: true,
   },
   drop: {
     ...MANUAL_INTERVENTION,
@@ -208,6 +211,7 @@ const DESCRIPTIONS = {
     inputs: WITH_SECRETS,
     summary: 'start stopped services in safe order',
     confirmationQuestion: 'Start them?',
+    onlyAdds: true,
   },
   adopt: {
     ...MANUAL_INTERVENTION,
@@ -240,6 +244,7 @@ const DESCRIPTIONS = {
     inputs: ['what', 'from', 'databases'],
     summary: 'restore a table, a database or everything from a backup, without overwriting data',
     confirmationQuestion: 'Restore this?',
+    onlyAdds: true,
   },
   password: {
     kind: 'change',

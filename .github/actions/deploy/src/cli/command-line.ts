@@ -23,6 +23,7 @@ import {
 } from '../remote/repository/repository-clusters.ts';
 import { addCommand, type CommandDefinition, GROUP_HEADINGS, readOptionsByKind, runAndSetExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
+import { noteWhetherJsonIsWanted, printJsonFailure } from './json-failure.ts';
 import { checkVersionForCommand } from './other-version.ts';
 import { withUsageHint } from './usage-error-hint.ts';
 
@@ -43,7 +44,29 @@ export async function runCommandLine(): Promise<void> {
 
   // Alerts say `npm run repair -- VERB`, so people also type `starrocks-ha repair VERB`.
   const words = process.argv.slice(process.argv[2] === 'repair' ? 3 : 2);
-  await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program, words)));
+  noteWhetherJsonIsWanted(words);
+  process.once('uncaughtExceptionMonitor', printCrashAsJson);
+
+  await runAndSetExitCode(() => {
+    const allWords = processArgsWithSwallowedNpmFlags(program, words);
+    noteWhetherJsonIsWanted(allWords);
+    return runForClusters(program, COMMANDS, allWords);
+  });
+}
+
+/** The error's own text stays on standard error, because nothing has masked it. */
+function printCrashAsJson(): void {
+  printJsonFailure({
+    code: 'E_CRASH',
+    message: 'The program has crashed.',
+    hint: 'Report this bug, with the lines on standard error.',
+  });
+}
+
+function printUsageError(text: string, program: Command, write: (text: string) => void): void {
+  const explained = withUsageHint(text, program);
+  write(explained);
+  printJsonFailure({ code: 'E_INPUT', message: explained.replace(/^error: /, '').trim(), hint: 'See --help.' });
 }
 
 /** Returns the parser of the command line. @throws if an option has no kind of value */
@@ -54,7 +77,7 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
-    .configureOutput({ outputError: (text, write) => write(withUsageHint(text, program)) })
+    .configureOutput({ outputError: (text, write) => printUsageError(text, program, write) })
     .addHelpCommand(
       new Command('help')
         .argument('[command]')

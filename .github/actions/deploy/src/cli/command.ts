@@ -3,6 +3,7 @@ import { DeployError, type Problem } from '../base/error.ts';
 import { type InputKindName, isInputKind, readInputValue } from '../base/input-kinds.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { expandHome } from './home-path.ts';
+import { printJsonFailure } from './json-failure.ts';
 import { printNotice } from './output.ts';
 
 /** The headings in `--help`. */
@@ -123,6 +124,7 @@ export async function runAndSetExitCode(work: () => number | Promise<number>): P
 
     if (problem === null) throw error;
     printNotice(problemText(problem));
+    printJsonFailure(problem);
     process.exitCode = 1;
   }
 }

@@ -15,7 +15,7 @@ export const SHARED_OPTIONS = {
   jsonReport: ['--json', 'the whole report as JSON'],
   details: ['--details', 'everything, and not only one screen; a file or a pipe always gets it'],
   dryRun: ['--dry-run', 'show what would be done and change nothing'],
-  yes: ['--yes', 'do not ask first; a script is never asked'],
+  yes: ['--yes', 'agree to the plan without a question; a script needs this to stop or replace anything'],
   reason: ['--reason <text>', 'the reason for this run, which `history` shows'],
 } as const;
 

@@ -1,7 +1,9 @@
 import { type Command, Option } from 'commander';
 import { readDeclaredName } from '#compiler/command/find-clusters.ts';
+import { makeProblem } from '../base/error.ts';
 import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
+import { problemText } from '../report/note-renderers.ts';
 import { createLiveProgressView, createLogProgressView, type ProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import { type RunOutcome, type RunReport, reportJson } from '../report/run-report.ts';
@@ -18,6 +20,7 @@ import { parseHostsOption } from './cluster-access.ts';
 import type { CommandDefinition } from './command.ts';
 import { warnIfGitIsMissing } from './missing-git.ts';
 import { hideOptions, SHARED_OPTIONS, withReportOptions } from './options.ts';
+import { printNotice } from './output.ts';
 import { confirmSharedPassword, nameSharedSecrets } from './shared-secrets.ts';
 import { loadUserSshKeys } from './user-keys.ts';
 
@@ -105,25 +108,20 @@ type Consent =
   | { readonly isGiven: true; readonly shownPlan: RunReport | null }
   | { readonly isGiven: false; readonly shownPlan: RunReport };
 
-/** Shows the plan and asks the user to confirm it. Without a terminal, consent counts as given, so scripts go on. */
+/** Shows the plan and asks the user to confirm it. */
 async function askForConsent(mode: Verb, options: TerminalOptions, { plan, afterConsent }: RunHooks): Promise<Consent> {
   const hasQuestion = VERB_DESCRIPTIONS[mode].confirmationQuestion !== undefined;
-  if (!hasQuestion || options.dryRun === true || options.yes === true || !canPromptUser())
-    return { isGiven: true, shownPlan: null };
+  if (!hasQuestion || options.dryRun === true || options.yes === true) return { isGiven: true, shownPlan: null };
+  if (!canPromptUser()) return consentOfScript(mode, options);
 
-  // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
-  requireReasonIfManualRun(await runInputFromCliOptions(mode, options), process.env);
-  const shownPlan = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
-  const isRefused = isPlanRefused(shownPlan);
-
-  // With nothing to do, no question is needed: the run only verifies the cluster.
-  if (!isRefused && shownPlan.waves.length === 0 && !hasWorkToApprove(shownPlan)) {
+  const shownPlan = await planForConsent(mode, options, plan);
+  if (hasNothingToDo(shownPlan)) {
     await afterConsent?.();
     return { isGiven: true, shownPlan };
   }
 
-  (options.json === true ? process.stderr : process.stdout).write(reportText(shownPlan, options));
-  if (isRefused) return { isGiven: false, shownPlan };
+  showPlan(shownPlan, options);
+  if (isPlanRefused(shownPlan)) return { isGiven: false, shownPlan };
 
   const question = wrapText(confirmationQuestion(shownPlan), 0).join('\n');
   if ((await confirmSharedPassword(shownPlan, options)) && (await askYesNo(question))) {
@@ -133,6 +131,40 @@ async function askForConsent(mode: Verb, options: TerminalOptions, { plan, after
 
   process.stderr.write('Nothing was changed.\n');
   return { isGiven: false, shownPlan };
+}
+
+/** Nobody can answer, and `--yes` is missing. So a command that stops or replaces something shows its plan, and fails. */
+async function consentOfScript(mode: Verb, options: TerminalOptions): Promise<Consent> {
+  if (VERB_DESCRIPTIONS[mode].onlyAdds && options.task !== 'swap') return { isGiven: true, shownPlan: null };
+
+  const plan = await planForConsent(mode, options);
+  // Without an approval, nothing would keep the run from steps that the plan did not see, as on a machine that returns.
+  if (hasNothingToDo(plan) && plan.approval !== null) return { isGiven: true, shownPlan: plan };
+
+  showPlan(plan, options);
+  if (isPlanRefused(plan) || plan.outcome === 'converged') return { isGiven: false, shownPlan: plan };
+
+  const problem = makeProblem({
+    code: 'E_NO_CONSENT',
+    message: `Nobody can confirm this ${mode} here: there is no terminal, or CI is set. Nothing was changed.`,
+    hint: 'Read the plan. To agree to it, run the same command with --yes.',
+  });
+  printNotice(problemText(problem));
+  return { isGiven: false, shownPlan: { ...plan, outcome: 'refused', problems: [...plan.problems, problem] } };
+}
+
+async function planForConsent(mode: Verb, options: TerminalOptions, plan?: RunHooks['plan']): Promise<RunReport> {
+  // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
+  requireReasonIfManualRun(await runInputFromCliOptions(mode, options), process.env);
+  return plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true });
+}
+
+/** Such a plan needs no consent: its run only verifies the cluster. */
+const hasNothingToDo = (plan: RunReport): boolean =>
+  !isPlanRefused(plan) && plan.waves.length === 0 && !hasWorkToApprove(plan);
+
+function showPlan(plan: RunReport, options: TerminalOptions): void {
+  (options.json === true ? process.stderr : process.stdout).write(reportText(plan, options));
 }
 
 /** Returns the approval that limits the run to the steps that the user saw; '' (no limit) if there is no such plan. */

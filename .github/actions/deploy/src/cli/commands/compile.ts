@@ -7,6 +7,7 @@ import { readScheduleGap, WINDOW_WORKFLOW_PATH } from '../../features/install/wi
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../../remote/repository/code-owners.ts';
 import { mistakesInOperators, OPERATORS_FILE, readOperators } from '../../remote/repository/operators.ts';
 import type { CommandDefinition } from '../command.ts';
+import { printJsonFailure } from '../json-failure.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 import { printNotice } from '../output.ts';
 
@@ -24,8 +25,13 @@ export const COMPILE_COMMAND: CommandDefinition = {
       .option('--check', 'write nothing; show what is stale, exit 2 when something is')
       .option('--json', 'diagnostics as JSON')
       .option('--watch', 'compile again whenever the cluster file is saved'),
-  run: (options: CompileOptions) => compileOrWatch(options) || runCompilerCommand(() => compileGitHubFiles(options)),
+  run: (options: CompileOptions) =>
+    compileOrWatch(options, printFileFailure) ||
+    runCompilerCommand(() => compileGitHubFiles(options), printFileFailure),
 };
+
+const printFileFailure = (message: string): void =>
+  printJsonFailure({ code: 'E_FILE', message, hint: 'Correct the path or its permissions.' });
 
 function compileGitHubFiles(options: CompileOptions): number {
   compileWindowSchedule(options);

@@ -7,6 +7,7 @@ import { prepareRunWithOptionalPassword } from '../../run/inputs/optional-passwo
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import { readRunHistory } from '../../run/records/audit-records.ts';
 import type { CommandDefinition } from '../command.ts';
+import { failureReport } from '../json-failure.ts';
 import { hideOptions, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
@@ -58,10 +59,11 @@ interface HistoryOutput {
 async function historyAsJson(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
   const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
   const { runs, errorsByAddress } = await readRunHistory(run);
-  return {
-    text: `${JSON.stringify(historySince({ runs, events: [], gaps: [] }, sinceMs).runs, null, 2)}\n`,
-    problems: [...errorsByAddress.values()].map(({ problem }) => problem),
-  };
+  const problems = [...errorsByAddress.values()].map(({ problem }) => problem);
+  const chosenRuns = historySince({ runs, events: [], gaps: [] }, sinceMs).runs;
+
+  const document = problems.length === 0 ? chosenRuns : { ...failureReport(problems), runs: chosenRuns };
+  return { text: `${JSON.stringify(document, null, 2)}\n`, problems };
 }
 
 async function historyAsText(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {

@@ -32,6 +32,7 @@ import {
   withPasswordPrompt,
 } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
+import { printJsonFailure } from '../json-failure.ts';
 import { ADDRESS_OPTION_HELP, SHARED_OPTIONS, USER_OPTION_HELP } from '../options.ts';
 import { printNotice, writeWithBackpressure } from '../output.ts';
 
@@ -125,7 +126,17 @@ async function runScript(
     try {
       await runAndPrintStatement(session, statement, format, pipeClosed.signal);
     } catch (error) {
-      process.stderr.write(sqlErrorText(error));
+      const text = sqlErrorText(error);
+      process.stderr.write(text);
+      printJsonFailure(
+        error instanceof DeployError
+          ? error.problem
+          : {
+              code: 'E_SQL_REFUSED',
+              message: text.trimEnd(),
+              hint: `Correct the statement in line ${statement.line}.`,
+            },
+      );
       if (statements.length > 1 || statement.line > 1)
         printNotice(
           `Stopped at statement ${index + 1} of ${statements.length}, which begins in line ${statement.line} of the script.`,
