@@ -26,6 +26,12 @@ describe('a new repository', () => {
     expect(clusterJson?.hosts).toHaveLength(count);
   });
 
+  it('gets one follower for two machines, because two followers would stop with either of them', () => {
+    const text = newClusterYaml({ name: 'analytics', hosts: ['10.0.0.1', '10.0.0.2'], version: '4.1.8' });
+    const { clusterJson } = compile({ file: 'cluster.yaml', text, previous: null });
+    expect(clusterJson?.hosts.map(({ fe }) => fe?.role)).toEqual(['follower', 'observer']);
+  });
+
   it('keeps a cluster name with YAML syntax in it as plain text', () => {
     const name = 'a: {b} # c';
     expect(parse(newClusterYaml({ name, hosts: ['10.0.0.1'], version: '4.1.8' })).cluster).toBe(name);

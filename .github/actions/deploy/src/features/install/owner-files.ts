@@ -52,11 +52,14 @@ export function newClusterYaml({
     firewall: firewall ?? true,
     ...(Object.keys(defaults).length > 0 && { defaults }),
     hosts: hosts.map(address => {
+      // Two followers have no quorum without either of them.
+      const role = hosts.length === 2 && address !== first ? { fe: 'observer' } : {};
       const ownSsh = {
         ...(Object.hasOwn(sshAliases, address) && { ssh_host: sshAliases[address] }),
         ...(Object.hasOwn(sshPorts, address) && { port: sshPorts[address] }),
       };
-      return Object.keys(ownSsh).length === 0 ? address : { address, ssh: ownSsh };
+      const own = { ...(Object.keys(ownSsh).length > 0 && { ssh: ownSsh }), ...role };
+      return Object.keys(own).length === 0 ? address : { address, ...own };
     }),
   });
   return `${yamlSchemaComment(SCHEMA_PATH)}\n${text}`;
