@@ -8,6 +8,7 @@ import {
   restoreDefinitions,
   type SavedDefinitions,
 } from '#deploy/features/backup/definitions/restore-definitions.ts';
+import { namesakesOfBareNames } from '#deploy/features/backup/definitions/views.ts';
 import type { ItemResult } from '#deploy/report/item-result.ts';
 import { CatalogSession } from './catalog-session.ts';
 
@@ -95,6 +96,38 @@ const messagesOf = (results: readonly ItemResult[]): string[] => [
 /** Returns the results that make a run exit with 2, each as its kind and its message. */
 const openOf = (results: readonly ItemResult[]): string[] =>
   results.flatMap(one => (/verified|present/.test(one.kind) ? [] : `${one.kind}: ${messagesOf([one])}`));
+
+describe('a restored view whose query names a table without its database', () => {
+  it.each([
+    ['SELECT * FROM orders', true],
+    ['SELECT * FROM hr.people p JOIN /* theirs */ `orders` o', true],
+    ['SELECT * FROM hr.people, orders', true],
+    ['SELECT * FROM people', false],
+    ['SELECT orders FROM sales.orders', false],
+  ])('is not called verified if another database has that name: %s', (query, isDoubtful) => {
+    const tables = ['hr.orders', 'hr.people', 'sales.orders'].map(name => name.split('.'));
+    const text = `CREATE VIEW \`busy\` (\`id\`) AS ${query};`;
+    const view = { database: 'hr', table: 'busy', type: 'VIEW', text };
+
+    expect(
+      namesakesOfBareNames(
+        view,
+        tables.map(([database = '', table = '']) => ({ database, table })),
+      ),
+    ).toEqual(isDoubtful ? ['sales.orders'] : []);
+  });
+
+  it('ends as not compared, with the table that it may have read', async () => {
+    catalog.withTables('hr.orders');
+    catalog.sql('CREATE VIEW hr.busy AS SELECT * FROM hr.orders');
+    const saved = (await backUp()).replace(/FROM `?hr`?\.`?orders`?/, 'FROM orders');
+    lose([...TABLES, 'hr.orders']);
+
+    expect(openOf(await restore(saved, 'hr'))).toContainEqual(
+      expect.stringMatching(/^not-compared: The query of the view hr\.busy .* sales\.orders/),
+    );
+  });
+});
 
 describe('restoring definitions (users, grants, views, settings)', () => {
   it.each([

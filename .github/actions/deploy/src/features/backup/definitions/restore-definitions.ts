@@ -1,4 +1,5 @@
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { readExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';
@@ -23,7 +24,7 @@ import { grantStatement } from './grants.ts';
 import { parseLegacyScript } from './legacy-script.ts';
 import type { Session } from './sql-changes.ts';
 import type { TableSettings } from './tables-and-views.ts';
-import { viewLabel } from './views.ts';
+import { namesakesOfBareNames, viewLabel } from './views.ts';
 
 /** The users, grants, views and settings that a backup keeps beside its data snapshots. */
 export interface SavedDefinitions {
@@ -121,7 +122,8 @@ export async function restoreDefinitions(
 ): Promise<ItemResult[]> {
   const wanted = await definitionsToRestore(sql, saved, target);
   const cluster = { ...target, sql, backendCount: Math.max(1, target.backendCount) };
-  if (saved.fromLegacyScript === null) return applyDefinitions(wanted, cluster, reportActivity);
+  if (saved.fromLegacyScript === null)
+    return withDoubtfulViews(await applyDefinitions(wanted, cluster, reportActivity), saved.definitions);
 
   const name = BACKUP_FILE_NAMES.definitions;
   const limitsOfFormat1: ItemResult = { item: 'definition', kind: 'present', name, message: NOT_IN_FORMAT_1 };
@@ -131,6 +133,21 @@ export async function restoreDefinitions(
   const hasGuessedRoles = results.some(result => /^SET DEFAULT ROLE /.test(result.name) && result.kind === 'verified');
   const roleResults = hasGuessedRoles ? [openResult('differs', 'the default roles', ALL_ROLES)] : [];
   return [...results, ...roleResults, limitsOfFormat1];
+}
+
+/** Does not call a new view verified if it may read another table than it did before. */
+function withDoubtfulViews(results: readonly ItemResult[], { tables, views }: ClusterDefinitions): ItemResult[] {
+  const viewsByLabel = new Map(views.map(view => [viewLabel(view), view]));
+  const allTables = [...tables, ...views];
+
+  return results.map(result => {
+    const view = result.kind === 'verified' ? viewsByLabel.get(result.name) : undefined;
+    const namesakes = view === undefined ? [] : namesakesOfBareNames(view, allTables);
+    if (view === undefined || namesakes.length === 0) return result;
+
+    const message = `The query of ${result.name} names tables without their database, and now reads those of ${view.database}. If it has read ${abbreviateList(namesakes, 3)} before, create it again.`;
+    return openResult('not-compared', result.name, message);
+  });
 }
 
 const NOT_IN_FORMAT_1 =

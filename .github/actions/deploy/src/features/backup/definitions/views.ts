@@ -112,6 +112,28 @@ function setsKeyTwice(tokens: readonly string[]): boolean {
   return assignments.some(([key, value]) => lastValueByKey.get(key) !== value);
 }
 
+/**
+ * Returns the tables of other databases that the view's query may have meant. StarRocks 4.1 shows a query as it was
+ * typed, and not the database of the session that typed it. A restore reads a bare name in the view's own database.
+ * @param tables all tables and views that the cluster had
+ */
+export function namesakesOfBareNames(view: ViewDefinition, tables: readonly TableName[]): string[] {
+  const words = sqlTokens(view.text).flatMap(({ text }) => (/^(--|\/\*)/.test(text) ? [] : text));
+  const isBareTable = (index: number): boolean =>
+    /^(FROM|JOIN|[,(\]])$/i.test(words[index - 1] ?? '') && words[index + 1] !== '.';
+
+  const firstFrom = words.findIndex(word => /^FROM$/i.test(word));
+  const bareNames = new Set(
+    words.flatMap((word, index) =>
+      firstFrom >= 0 && index > firstFrom && isBareTable(index) ? word.replace(/^`(.*)`$/s, '$1').toLowerCase() : [],
+    ),
+  );
+
+  return tables
+    .filter(({ database, table }) => database !== view.database && bareNames.has(table.toLowerCase()))
+    .map(({ database, table }) => `${database}.${table}`);
+}
+
 type GlobalValues = ReadonlyMap<string, { readonly value: string }>;
 
 /**
