@@ -35,9 +35,10 @@ export const SECURITY_MANAGER_OPTION = ' -Djava.security.manager=allow';
  */
 export const UTF_8_OPTION = ' -Dfile.encoding=UTF-8';
 
-/** Settings that let BEs restart without clients noticing. cluster.yaml may override them. */
+/** Settings that keep clients from noticing a restart, and let them retry a load. cluster.yaml may override them. */
 export const GRACEFUL_RESTART_CONF_DEFAULTS = {
   tablet_sched_checker_interval_seconds: '3',
+  label_keep_max_num: '20000',
   graceful_exit_wait_for_frontend_heartbeat: 'true',
   loop_count_wait_fragments_finish: String(BE_STOP_ROUNDS),
 } as const;
@@ -65,6 +66,8 @@ default_replication_num = \${DEFAULT_REPLICATION_NUM}
 drop_backend_after_decommission = false
 # Replicas that have missed writes are repaired only after a check. Under steady writes, checks every 20 s can be too rare.
 ${gracefulRestartLine('tablet_sched_checker_interval_seconds')}
+# A retried load is recognised by its label. At one load a second, StarRocks' 1000 labels last only 17 minutes.
+${gracefulRestartLine('label_keep_max_num')}
 
 sys_log_level = INFO
 # The container's log shows fe.log already. With true, every statement of every user would go there too.

@@ -45,8 +45,22 @@ export const withoutEnvKeys = (text: string, keys: ReadonlySet<string>): string 
 const FE_JOIN_KEYS = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
 const BE_JOIN_KEYS = ['FE_HOST', 'FE_QUERY_PORT'];
 
-export const envKeysForJoiningCluster = (path: string): ReadonlySet<string> =>
-  new Set(path === 'starrocks-fe.env' ? FE_JOIN_KEYS : BE_JOIN_KEYS);
+/**
+ * These variables tell the start script what cluster.yaml declares elsewhere, so a change of their source restarts the
+ * node anyway. The digests leave them out, so that their first appearance restarts no node.
+ */
+const DERIVED_KEYS = ['SHARES_DISK', 'KEEPS_CORE_LIMIT'];
+
+export const envKeysOutsideDigest = (path: string): ReadonlySet<string> =>
+  new Set([...(path === 'starrocks-fe.env' ? FE_JOIN_KEYS : BE_JOIN_KEYS), ...DERIVED_KEYS]);
+
+/** Without this variable, the start script switches core files off. */
+const coreLimitEnv = ({ ulimits }: Host): EnvValues => (ulimits.core === null ? {} : { KEEPS_CORE_LIMIT: 1 });
+
+/** Whether the FE's metadata and the tablets of a BE are both in their default folders, and so on one disk. */
+const sharesDisk = ({ folders, be }: Host): boolean =>
+  folders.fe_meta === null &&
+  be.some(({ index, storage }) => index !== 'cn' && storage.some(({ path }) => path === null));
 
 export const renderAppEnv = (cluster: Cluster, host: Host): string =>
   renderEnvFile({
@@ -74,6 +88,8 @@ export const renderFeEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
     CLUSTER: cluster.name,
     FE_ROLE: fe.role,
     FE_HEAP_MIB: fe.heap_mib,
+    ...(sharesDisk(host) && { SHARES_DISK: 1 }),
+    ...coreLimitEnv(host),
   });
 
 /**
@@ -110,6 +126,7 @@ export const renderBeEnv = (cluster: Cluster, host: Host, be: Be): string =>
     BE_MEM_LIMIT: be.mem_limit,
     BE_STORAGE_ROOT_PATH: storageRootPath(be),
     BE_STORAGE_PATHS: be.storage.map((_, position) => storageContainerPath(position)).join(':'),
+    ...coreLimitEnv(host),
   });
 
 export type DigestsByService = Readonly<Partial<Record<ServiceName, string>>>;

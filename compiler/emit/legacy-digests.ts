@@ -21,6 +21,7 @@ const OWN_SECURITY_OPTIONS = `${SECURITY_MANAGER_OPTION} -Djava.security.policy=
  */
 export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
   'tablet_sched_checker_interval_seconds = 3',
+  'label_keep_max_num = 20000',
   'graceful_exit_wait_for_frontend_heartbeat = true',
   'loop_count_wait_fragments_finish = 10',
 ]);

@@ -2,7 +2,7 @@ import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
 import { isFeDefault } from '../releases/known-settings.ts';
 import { canonicalJson } from './declared-digests.ts';
-import { type EnvValues, envKeysForJoiningCluster, withoutEnvKeys } from './env-files.ts';
+import { type EnvValues, envKeysOutsideDigest, withoutEnvKeys } from './env-files.ts';
 import {
   CONF_LINES_ONLY_IN_V010,
   composeServiceAsInV010,
@@ -118,7 +118,7 @@ function digestInput(
     .filter(file => file.services.includes(name))
     .map(({ path, text }) =>
       ENV_FILE.test(path)
-        ? [path, toV020FileLayout(path, withoutEnvKeys(text, envKeysForJoiningCluster(path)))]
+        ? [path, toV020FileLayout(path, withoutEnvKeys(text, envKeysOutsideDigest(path)))]
         : [path, fileDigest(path, text)],
     )
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));
@@ -159,7 +159,7 @@ function effectiveConfigText(inputs: ServiceDigestInputs, release: string): stri
 }
 
 function effectiveEnvLines(path: string, text: string): string[] {
-  const effective = withoutEnvKeys(text, envKeysForJoiningCluster(path)).replace(CAPACITY, '');
+  const effective = withoutEnvKeys(text, envKeysOutsideDigest(path)).replace(CAPACITY, '');
   return linesWithoutCommentsOrBlanks(effective).sort();
 }
 

@@ -139,10 +139,15 @@ export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);
 
 /**
  * Settings that a node changes by itself, so a value other than the default does not prove that a person set it
- * (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp).
+ * (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp). The FE's start script sets the
+ * limits of a small disk.
  */
 export const SETTINGS_NODES_CHANGE_THEMSELVES: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
-  fe: new Set(['publish_version_max_threads']),
+  fe: new Set([
+    'publish_version_max_threads',
+    'storage_usage_hard_limit_percent',
+    'storage_usage_hard_limit_reserve_bytes',
+  ]),
   be: new Set([
     'compaction_memory_limit_per_worker',
     'enable_resource_group_bind_cpus',

@@ -118,6 +118,11 @@ export const FIRST_RELEASE_BY_FEATURE = {
   clusterSnapshots: '3.4.2',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */
   timesInUtc8: '4.1.0',
+  /**
+   * A leader does not check loads against the disks of a BE that has joined under it (Backend.updateDisks). Seen in
+   * `branch-4.1` of 2026-03-31.
+   */
+  overlooksNewDisks: '4.1.0',
   /** A routine load can start at given offsets, and still find new partitions (`property.kafka_partition_discovery`). */
   partitionDiscovery: '4.1.3',
   /**

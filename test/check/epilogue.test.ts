@@ -38,6 +38,7 @@ const WITHOUT_EPILOGUE: Readonly<Record<string, string>> = {
   'recover.lab': 'it ends with two leaders',
   'release.sandbox': 'it ends with a BE that does not start',
   'second-cluster.sandbox': 'it ends with its only FE switched off',
+  'shared-disk.lab': DISKS_IN_MEMORY,
   'starrocks.lab': NOT_KEPT,
   'start.sandbox': NOT_KEPT,
   'terminal.sandbox': 'it ends with a generated/ that does not match cluster.yaml',

@@ -196,6 +196,7 @@ const grammar: readonly Rule[] = [
   ],
   [`ALTER SYSTEM DECOMMISSION BACKEND ${list}`, ([nodes = '']) => ({ kind: 'decommission', nodes: strings(nodes) })],
   [`CANCEL DECOMMISSION BACKEND ${list}`, ([nodes = '']) => ({ kind: 'cancelDecommission', nodes: strings(nodes) })],
+  ['ADMIN EXECUTE ON FRONTEND .*updatePathInfo.*', () => ({ kind: 'nothing' })],
   ['ALTER SYSTEM CREATE IMAGE', () => ({ kind: 'createImage' })],
   [
     `SET PASSWORD = PASSWORD ?\\( ?${str} ?\\)`,

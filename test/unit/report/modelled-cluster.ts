@@ -12,6 +12,7 @@ import type { DesiredState } from '#deploy/remote/repository/desired-state.ts';
 import { LiveMembers } from '#deploy/remote/starrocks/live/members.ts';
 import { LiveReplicas } from '#deploy/remote/starrocks/live/replicas.ts';
 import { LiveSettings } from '#deploy/remote/starrocks/live/settings.ts';
+import { LiveStatements } from '#deploy/remote/starrocks/live/statements.ts';
 import { LiveVitals } from '#deploy/remote/starrocks/live/vitals.ts';
 import type { RunningJobs } from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import { createLogProgressView } from '#deploy/report/progress.ts';
@@ -156,6 +157,7 @@ export class ModelledCluster {
     const unasked = new DeployError({ code: 'E_SSH_TIMEOUT', message: 'No answer.', hint: '' });
     vi.spyOn(MachineConnections.prototype, 'exec').mockRejectedValue(unasked);
     vi.spyOn(LiveSettings.prototype, 'runningSettings').mockResolvedValue({});
+    vi.spyOn(LiveStatements.prototype, 'showNewDisks').mockResolvedValue(knownValue(undefined));
     vi.spyOn(LiveVitals.prototype, 'read').mockResolvedValue({});
     vi.spyOn(LiveMembers.prototype, 'runningJobs').mockImplementation(async () => knownValue(this.runningJobs()));
     vi.spyOn(LiveReplicas.prototype, 'health').mockImplementation(async world => {

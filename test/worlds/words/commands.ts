@@ -20,6 +20,7 @@ import { unknownStatements } from './starrocks.ts';
 import { play } from './wire.ts';
 
 LiveStatements.prototype.apply = async statement => play(site => [siteAfterStatement(site, statement)]);
+LiveStatements.prototype.showNewDisks = async () => ({ known: true, value: undefined });
 
 const optionsOf = ({ desired }: Site, actor: string, more: Partial<RunOptions>): RunOptions =>
   runOptions(desired, {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
-import { envKeysForJoiningCluster } from '#compiler/emit/env-files.ts';
+import { envKeysOutsideDigest } from '#compiler/emit/env-files.ts';
 import { CONF_LINES_ADDED_AFTER_V020 } from '#compiler/emit/legacy-digests.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
@@ -170,7 +170,7 @@ describe('the digest of a service, for each file that its container reads', () =
       line === '' ||
       isComment(line) ||
       line === USER_CONF_SECTION_HEADING ||
-      envKeysForJoiningCluster(path).has(line.split('=')[0] ?? '')
+      envKeysOutsideDigest(path).has(line.split('=')[0] ?? '')
         ? []
         : [lines.with(at, `${line}1`), ...(CONF_LINES_ADDED_AFTER_V020.has(line) ? [] : [lines.toSpliced(at, 1)])],
     );

@@ -48,6 +48,8 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
     /^conf\/fe\/fe\.conf: (-JAVA_OPTS = "\S+|\+JAVA_OPTS = "\S+ -Dfile\.encoding=UTF-8) -Xmx/,
   ],
   'Replicas catch up sooner after a restart.': [/^conf\/fe\/fe\.conf: \+tablet_sched_checker_interval_seconds = /],
+  'A retried load is recognised for longer.': [/^conf\/fe\/fe\.conf: \+label_keep_max_num = /],
+  'Tablets leave room for the metadata on their disk.': [/^starrocks-fe\.env: \+SHARES_DISK=1$/],
   'Plugins of an FE survive a new container.': [/^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/],
   "Statements and profiles do not push the FE's own lines out of its log.": [
     /^conf\/fe\/fe\.conf: \+(sys_log_to_console|sys_log_enable_compress|audit_log_enable_compress|profile_log_roll_size_mb) = /,

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { overdueLoadNotes } from '../planner/verify/transaction-advice.ts';
 import { buildView, type ClusterView, initialRunProgress, type RunRequest } from '../planner/world/cluster-view.ts';
@@ -87,6 +88,7 @@ export async function applyPlan(
   const notes = [
     ...jobWaiter.notes,
     ...machines.notes,
+    ...(signal.aborted ? [] : await showNewDisks(cluster, machines, result)),
     ...overdueLoadNotes(cluster, result.world, liveCluster.statements.runningLoadsWaiter.overdue),
     ...samePasswordNotes(cluster, result.records),
     ...oldDataNotes(cluster, result.records),
@@ -108,6 +110,25 @@ export async function cleanUpAfterEarlyEnd(
   const options = { approved: null, onProgress, signal };
   const { world, records, problems } = await converge(desired.cluster, machines, start, request, options);
   return { world, records, problems };
+}
+
+/** Makes the limits of a full disk hold for the BEs that this run has added. Returns a warning if that fails. */
+async function showNewDisks(
+  { version }: ClusterJson,
+  { liveCluster }: ClusterMachines,
+  { records, world }: ConvergeResult,
+): Promise<string[]> {
+  const hasAddedBackend = records.some(
+    ({ step: { action, service }, outcome }) =>
+      outcome === 'done' && ['add', 'register'].includes(action) && service?.startsWith('starrocks-be') === true,
+  );
+  const needsHelp = hasAddedBackend && isAtLeast(version, FIRST_RELEASE_BY_FEATURE.overlooksNewDisks);
+  if (!needsHelp || !world.cluster.known) return [];
+
+  const shown = await liveCluster.statements.showNewDisks(world.cluster.value.leader);
+  return shown.known
+    ? []
+    : [`Until the leader has restarted once, it may take loads into the full disk of a new BE: ${shown.reason}.`];
 }
 
 /**

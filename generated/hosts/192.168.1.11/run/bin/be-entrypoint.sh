@@ -343,6 +343,8 @@ refuse() { # refuse TEXT
 main() {
   read_env
   check_env
+  # A core file is as large as the node's memory, and holds rows and keys. `ulimits.core` in cluster.yaml allows one.
+  [[ -n ${KEEPS_CORE_LIMIT:-} ]] || ulimit -c 0
   lay_conf
   local kind=be
   [[ $BE_INDEX != cn ]] || kind=cn

@@ -439,11 +439,26 @@ note_meta_place() { meta_place >"$META.place" || true; }
 
 is_below_its_disk() { [[ -s $META.place && $(meta_place) == ?*"$(<"$META.place")" ]]; }
 
+# An FE stops below 5 GiB of free space. The leader refuses loads only when less than 5 % are free, which is too late on a
+# disk under 160 GiB. If tablets fill such a disk, the limit becomes 8 GiB. It holds for the disks of all BEs, so a larger
+# disk keeps StarRocks' limit, which leaves more room there.
+reserve_room_for_metadata() {
+  local conf=$ROOT/fe/conf/fe.conf kib
+  [[ -n ${SHARES_DISK:-} ]] || return 0
+  if grep -q '^storage_usage_hard_limit_' "$conf"; then return 0; fi
+  kib=$(df -Pk "$META" 2>/dev/null | { read -r _ && read -r _ size _ && echo "$size"; }) || return 0
+  [[ $kib =~ ^[0-9]+$ ]] && ((kib < 160 * 1024 * 1024)) || return 0
+  printf '\nstorage_usage_hard_limit_percent = 25\nstorage_usage_hard_limit_reserve_bytes = %s\n' $((8 << 30)) >>"$conf"
+}
+
 main() {
   read_env
   check_env
+  # A core file is as large as the node's memory, and holds rows and keys. `ulimits.core` in cluster.yaml allows one.
+  [[ -n ${KEEPS_CORE_LIMIT:-} ]] || ulimit -c 0
   forget refused
   lay_conf
+  reserve_room_for_metadata
   note_started_files "$RUN/conf/fe/fe.conf" || say "$STATE cannot be written: a deploy cannot tell which files this node has loaded"
   name_self
   local meta peer

@@ -1,6 +1,6 @@
 import { parseDocument } from 'yaml';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { envKeysForJoiningCluster, withoutEnvKeys } from '#compiler/emit/env-files.ts';
+import { envKeysOutsideDigest, withoutEnvKeys } from '#compiler/emit/env-files.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { nodeServicesOf } from '../nodes/placement.ts';
 import { nodeKey } from '../world.ts';
@@ -25,7 +25,7 @@ export const describeSettingChanges = (before: string, after: string): string =>
 /** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
 export function describeFileChanges(path: string, release: string, before: string, after: string): string {
   if (path.endsWith('.env')) {
-    const unread = envKeysForJoiningCluster(path);
+    const unread = envKeysOutsideDigest(path);
     return describeSettingChanges(withoutEnvKeys(before, unread), withoutEnvKeys(after, unread));
   }
 

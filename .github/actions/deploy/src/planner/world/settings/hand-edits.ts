@@ -5,7 +5,7 @@
  */
 
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { envKeysForJoiningCluster, withoutEnvKeys } from '#compiler/emit/env-files.ts';
+import { envKeysOutsideDigest, withoutEnvKeys } from '#compiler/emit/env-files.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
 import { type ClusterNode, isContainerUpToDate, observedReleases, readOnlyView, staleFiles } from '../cluster-view.ts';
@@ -49,7 +49,7 @@ function editedLines(node: ClusterNode, file: EditedFile, text: string | null, t
 
   const linesOf = (fileText = ''): Map<string, string> =>
     path.endsWith('.env')
-      ? parseCompiledConf(withoutEnvKeys(fileText, envKeysForJoiningCluster(path)), {})
+      ? parseCompiledConf(withoutEnvKeys(fileText, envKeysOutsideDigest(path)), {})
       : parseHandWrittenConf(node.service.kind, fileText, {});
   const declared = linesOf(texts.declaredText(node.host.address, path));
   const edited = linesOf(text);

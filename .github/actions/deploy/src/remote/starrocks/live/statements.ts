@@ -1,4 +1,4 @@
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
@@ -12,6 +12,7 @@ import type { Database } from '../databases.ts';
 import { readOpenTransactions } from '../loads/open-transactions.ts';
 import { type ProgressAndAbortOptions, RunningLoadsWaiter } from '../loads/running-jobs.ts';
 import { changeBlacklist } from '../nodes/blacklist.ts';
+import { showNewDisksToLeader } from '../nodes/new-disks.ts';
 import { replaceLeader } from '../nodes/replace-leader.ts';
 import { FeChoice } from '../session/fe-choice.ts';
 import {
@@ -84,6 +85,11 @@ export class LiveStatements {
       watchPolicy: { limitMs: (isFeSetting ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
       onProgress: watcher?.onProgress,
     });
+  }
+
+  /** Lets the leader check loads against the disks of the BEs that have just joined. */
+  showNewDisks(leader: string | null): Promise<KnownOrUnknown<void>> {
+    return this.#access.askLeader(leader, showNewDisksToLeader);
   }
 
   #awaitLoads(
