@@ -57,10 +57,13 @@ export async function giveItAPast(setting: Setting): Promise<WritingClient> {
   const schema = { replicas, ...(isReal && { tables: TABLES_OF_EACH_KIND }) };
   const client = await WritingClient.begin(cluster.hosts, cluster.project.env['STARROCKS_PASSWORD'], schema);
   try {
-    await witness.sqlAt(cluster.host(0).address)(viewWith(replicas));
+    const createView = () => witness.sqlAt(cluster.host(0).address)(viewWith(repository.replicas));
+    if (day.past !== 'grown') await createView();
     cluster.declare(repository.clusterOptions);
     const { statements = [] } = day.past === 'bootstrapped' ? {} : await cluster.deploy();
     await raiseReplicas(setting, statements);
+    // No statement raises a view, so the manual has it created after the growth.
+    if (day.past === 'grown') await createView();
     return client;
   } catch (error) {
     client.stop();

@@ -41,10 +41,15 @@ describeInLab('a cluster that grows from one machine to three', () => {
     }
   });
 
-  it('the deploy prints statements for the old tables, and `status` does not call the cluster safe yet', async () => {
+  it('the deploy raises the plain tables, and ends with 2 and statements for the colocated ones', async () => {
     cluster.declare({ defaults, more: { default_replication_num: 3 } });
     const { code, screen } = await runIn(cluster.project, 'deploy', '--yes');
-    expect(code, screen).toBe(0);
+    expect(code, screen).toBe(2);
+    for (const table of ['sales.customers', 'sales.orders']) {
+      const replicas = await sql(`ADMIN SHOW REPLICA STATUS FROM \`${table.replace('.', '`.`')}\``);
+      expect(replicas.length, table).toBe(3 * new Set(replicas.map(row => row['TabletId'])).size);
+    }
+
     [now = '', later = ''] = screen.split(/^-- Wait until/m);
     expect([statementsIn(now).length, statementsIn(later).length], screen).not.toContain(0);
     expect(await status()).not.toContain(SURVIVES);

@@ -145,8 +145,8 @@ describe('a cluster on one machine', () => {
     for (const host of sandbox.hosts) await host.wipe();
   });
 
-  it('grows to three machines, and is not called safe while its old tables have one replica', async () => {
-    await follow('machines.md', 'From one machine to three');
+  it('grows to three machines, and is not called safe while a colocated table has one replica', async () => {
+    await follow('machines.md', 'From one machine to three', { exitCode: 2 });
     expect(await status()).not.toContain(safe());
   });
 

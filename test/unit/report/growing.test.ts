@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { healthDeviations } from '#deploy/planner/verify/health-deviations.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import {
   statementsToLowerReplicas,
   statementsToRaiseReplicas,
@@ -11,7 +13,10 @@ import { jobSummary } from '#deploy/report/job-summary.ts';
 import { availabilityImpactPhrases } from '#deploy/report/phases.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { confirmationQuestion, renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
+import { buildRunReport } from '#deploy/run/make-report.ts';
+import { newRunState } from '#deploy/run/run-state.ts';
 import { becomes, cluster, deployed, tableWith, withTables, withTabletTotals } from '../planner/plan/worlds.ts';
+import { runOptions } from '../run/run-options.ts';
 import { reportOf } from './days.ts';
 
 const three = cluster([{}, {}, {}]);
@@ -56,8 +61,19 @@ describe('a cluster that has grown from one machine to three', () => {
     expect(renderRunSummaryScreen(status(world), 'never').includes(SURVIVES)).toBe(isSafe);
   });
 
+  it.each<[string, World, string]>([
+    ['a table is left', grown, 'differs'],
+    ['the tables could not be read', { ...healthy, table_replication: unknownWithReason('too slow') }, 'differs'],
+    ['all tables are raised', withTables(healthy, tableWith('tpch.nation', 3)), 'unchanged'],
+  ])('ends the deploy of its growth well only if no table is left: %s', (_, after, outcome) => {
+    const world: World = { ...after, replica_raise: 'sent' };
+    const findings = healthDeviations(readOnlyView(three, world));
+    const state = { ...newRunState(), worldBefore: world, world, findings };
+    expect(buildRunReport(runOptions(three), { unreached: new Map() }, state).outcome).toBe(outcome);
+  });
+
   it('has plans that count the replicas of its tables, and call that no outage of the whole cluster', () => {
-    const changed = cluster([{ be_conf: 'x' }, {}, {}]);
+    const changed = cluster([{ be_conf: 'x' }, {}, {}], { allow_outage: true });
     const plan = reportOf('deploy', changed, withTables(becomes(changed, three), ...OLD_TABLES));
     expect(plan.waves.flatMap(({ impact }) => availabilityImpactPhrases(impact))).toContain(
       '1 BE away, 0 of 1 replicas left in tpch.nation and 3 more',

@@ -189,9 +189,9 @@ describe('cluster.yaml settings that change no file on a machine', () => {
 });
 
 describe('a plan review', () => {
-  it('warns that a higher default leaves existing tables as they are', () => {
+  it('warns that a higher default copies the existing tables', () => {
     const one = yaml(three, 'default_replication_num: 1\n');
-    const warning = expect.stringContaining('Only new tables get');
+    const warning = expect.stringContaining('gives the existing tables 3 replicas');
     expect(reviewChange(sides(one, yaml(three))).dangers).toContainEqual(warning);
     expect(reviewChange(sides(yaml(three), one)).dangers).not.toContainEqual(warning);
   });

@@ -20,6 +20,8 @@ export interface ObservationScope {
    * become unread.
    */
   readonly replicas?: 'read' | 'poll' | 'keep';
+  /** Set after the run has raised the replicas of tables, so that it reads their counts again. */
+  readonly hasRaisedReplicas?: true;
   /**
    * Makes the observation a poll, which asks the FEs only for these answers and keeps the other ones. `rows` are those
    * of SHOW FRONTENDS and SHOW BACKENDS. A poll can end a wait, but no gate decides on it.

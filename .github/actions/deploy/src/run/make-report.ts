@@ -292,6 +292,7 @@ function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
 
   if (state.postponed.length > 0 || findings.some(isBackupDeviation)) return 'differs';
   if (findings.some(needsDecision) && (options.mode === 'deploy' || verb.watchesDrift)) return 'differs';
+  if (options.mode === 'deploy' && leavesTooFewReplicas(state)) return 'differs';
   const isDraining = findings.some(finding => finding.kind === 'draining');
   if (hasChanged) return isDraining ? 'draining' : 'changed';
   if (hasStepsForThisRun) return 'differs';
@@ -299,6 +300,12 @@ function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
 
   return verb.appliesWholeClusterYaml ? 'unchanged' : 'converged';
 }
+
+/** Whether a cluster has grown to more replicas, and some tables lack them or could not be read. */
+const leavesTooFewReplicas = ({ world, findings }: RunState): boolean =>
+  world?.replica_raise !== undefined &&
+  (!world.table_replication.known ||
+    findings.some(({ kind }) => kind === FEW_REPLICAS.name || kind === 'missing-replicas'));
 
 const isoTime = (time: number | null): string | null => (time === null ? null : new Date(time).toISOString());
 

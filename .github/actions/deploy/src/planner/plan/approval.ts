@@ -122,6 +122,7 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
     'unconfine',
     'memo',
     'volume',
+    'replicate',
     'copy',
     'rename',
     'readmit',

@@ -110,6 +110,7 @@ import {
   suspendBalancingRule,
   upgradeStrandedFollowersRule,
 } from '../rules/releases/upgrade.ts';
+import { awaitRaisedReplicasRule } from '../rules/replicas/raised-replicas.ts';
 import { unblacklistAfterFailureRule, unblacklistHealthyBackendsRule } from '../rules/restarts/blacklist.ts';
 import { postponeUntilWindowRule } from '../rules/restarts/restart-window.ts';
 import {
@@ -278,6 +279,8 @@ const START_AND_ADD_NODES: readonly Rule[] = [
 const CHANGE_MEMBERS: readonly Rule[] = [
   removeDeadFrontendsRule,
   replaceSkippedEntriesRule,
+  // The FEs get the new default afterwards, so that the next run still sees the old one if this run is killed here.
+  skipDuringReleaseChange(sqlReconcileRule('replicate')),
   skipDuringReleaseChange(sqlReconcileRule('set')),
   restartFrontendsBeforeRemovingOneRule,
   changeFrontendRolesRule,
@@ -324,6 +327,7 @@ const FINISH: readonly Rule[] = [
   awaitProxiesAndMonitoringRule,
   removeUndeclaredProxiesAndMonitoringRule,
   narrowFiltersRule,
+  awaitRaisedReplicasRule,
   awaitDrainsRule,
 ];
 

@@ -73,6 +73,7 @@ const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   user: 1,
   volume: 2,
   variables: 1,
+  replicate: 1,
   aside: 1,
   refresh: 1,
   remember: 0,

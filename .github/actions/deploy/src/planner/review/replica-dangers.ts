@@ -1,6 +1,6 @@
 import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import type { ClusterView } from '../world/cluster-view.ts';
+import { type ClusterView, isComputeNode } from '../world/cluster-view.ts';
 import { tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';
 import type { Step } from '../world/step.ts';
@@ -11,6 +11,7 @@ export function replicaDangers(view: ClusterView, steps: readonly Step[]): strin
   return [
     ...(stopsBackends ? [...unreadReplicas(view), ...singleReplicas(view), ...narrowedWaves(view)] : []),
     ...newLabels(view, steps),
+    ...spreadSingleReplicas(view, steps),
   ];
 }
 
@@ -31,6 +32,21 @@ function narrowedWaves(view: ClusterView): string[] {
   return advice.length === 0
     ? []
     : [['Fewer BEs may stop together than `max_unavailable` allows.', ...advice].join(' ')];
+}
+
+/** The line that a cluster of one machine needs is easily left in the file when the cluster grows. */
+function spreadSingleReplicas({ desired, rows, backends }: ClusterView, steps: readonly Step[]): string[] {
+  const storing = backends.filter(node => !isComputeNode(node));
+  const oldMachines = new Set(storing.flatMap(({ host, row }) => (row === null ? [] : host.address)));
+  const addsMachine = steps.some(
+    ({ action, host, service }) =>
+      action === 'add' && service?.startsWith('starrocks-be') === true && !oldMachines.has(host ?? ''),
+  );
+  if (rows === null || desired.default_replication_num > 1 || oldMachines.size !== 1 || !addsMachine) return [];
+
+  return [
+    'StarRocks spreads the single replicas over all machines, so the loss of any one then loses rows. Raise `default_replication_num`.',
+  ];
 }
 
 /** A table follows labels only if a BE had one when it was created (PropertyAnalyzer.analyzeLocation). */

@@ -279,7 +279,7 @@ function raisedDefaultWarning(base: ClusterJson | null, { default_replication_nu
   if (base === null || base.default_replication_num >= replicas) return [];
 
   return [
-    `Only new tables get ${replicas} replicas. The deploy names the others, and prints the statements that raise them.`,
+    `The deploy gives the existing tables ${replicas} replicas where the disks have room, and prints the statements for the rest.`,
   ];
 }
 

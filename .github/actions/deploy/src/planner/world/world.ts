@@ -58,6 +58,11 @@ export interface World {
   readonly replicas: KnownOrUnknown<ReplicaMap>;
   /** Read once: for the health checks, or if a BE may have to stop or leave. */
   readonly table_replication: KnownOrUnknown<readonly TableReplication[]>;
+  /**
+   * Set if the cluster grows to more replicas in this run: `due` until the run has raised those of the existing tables,
+   * and `sent` afterwards.
+   */
+  readonly replica_raise?: 'due' | 'sent';
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly irreversible_settings?: KnownOrUnknown<readonly string[]>;
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */

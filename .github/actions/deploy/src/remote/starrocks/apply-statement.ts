@@ -24,10 +24,11 @@ import { changesClusterMetadata, metadataStatementHandlerFor } from './settings/
 import { readLeaderWritesImages, readUpgradeSettings } from './settings/read-settings.ts';
 import { setVersionStatement } from './tablets/metadata-gap.ts';
 
-/** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
+/** Statements whose effect a SHOW statement can confirm. The others are about many tables, a node's memory, or nothing. */
 type PersistentStatement = Exclude<
   SqlStatement,
-  { readonly kind: 'setSettings' | 'awaitLoads' | 'pauseLoads' | 'resumeLoads' | 'replaceLeader' } | BlacklistStatement
+  | { readonly kind: 'setSettings' | 'raiseReplicas' | 'awaitLoads' | 'pauseLoads' | 'resumeLoads' | 'replaceLeader' }
+  | BlacklistStatement
 >;
 
 /**

@@ -194,11 +194,14 @@ export class ClusterMachines implements FleetOperations {
 
   async observe(
     lastWorld: World,
-    { machines: selection, probedHosts: probedAddresses, replicas, poll }: ObservationScope,
+    { machines: selection, probedHosts: probedAddresses, replicas, poll, hasRaisedReplicas }: ObservationScope,
   ): Promise<World> {
     await this.#sessions.reconnect([...this.#hosts.values()]);
     // The replicas come first: a node may die while a large catalog is read.
-    const before = await this.withReplicas(lastWorld, replicas);
+    const before = await this.withReplicas(
+      hasRaisedReplicas ? { ...lastWorld, replica_raise: 'sent', table_replication: NOT_READ } : lastWorld,
+      replicas,
+    );
 
     const chosenAddresses = selection === 'all' ? this.connections.addresses : selection;
     const peers = this.#keepalivedPeersOf(chosenAddresses);

@@ -9,7 +9,7 @@ import { vitalsFromSettings } from '../../planner/world/health/vitals.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';
 import { unreachableLeavingHosts } from '../../planner/world/machines/moved-machines.ts';
 import { allServicesOf } from '../../planner/world/nodes/placement.ts';
-import { raisesDefaultReplicas } from '../../planner/world/replicas/replica-counts.ts';
+import { growsToMoreReplicas } from '../../planner/world/replicas/replica-counts.ts';
 import { describeHandEdits, hasEditedFiles } from '../../planner/world/settings/hand-edits.ts';
 import { declaredBeSettingNames, findSettingDrift } from '../../planner/world/settings/setting-drift.ts';
 import { reachedMachines, type World } from '../../planner/world/world.ts';
@@ -65,8 +65,11 @@ export async function gatherFactsForPlanner(
 
   const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
   const texts = desiredAndDeployedFileReaders(desired, withLeavingHosts);
-  const needsReplicas = mayPlan && machines.planNeedsReplicas(withLeavingHosts);
-  const world = needsReplicas ? await machines.withReplicas(withLeavingHosts, 'read') : withLeavingHosts;
+  const isGrowing =
+    options.request.intent === 'converge' && growsToMoreReplicas(cluster, withLeavingHosts, texts.deployedText);
+  const unread: World = isGrowing ? { ...withLeavingHosts, replica_raise: 'due' } : withLeavingHosts;
+  const needsReplicas = mayPlan && (isGrowing || machines.planNeedsReplicas(unread));
+  const world = needsReplicas ? await machines.withReplicas(unread, 'read') : unread;
 
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
   const unreachableNotes = unreachable.map(
@@ -164,9 +167,8 @@ export async function addFactsOfWorkLeft(
   const after = { ...observed, cluster: await machines.liveCluster.replicas.withDrains(observed.cluster) };
   if (!after.cluster.known) return after;
 
-  const { deployedText } = desiredAndDeployedFileReaders(desired, before);
   const needsTableHealth =
-    mayHaveLostTablets(desired.cluster, after.cluster.value) || raisesDefaultReplicas(desired.cluster, deployedText);
+    mayHaveLostTablets(desired.cluster, after.cluster.value) || before.replica_raise !== undefined;
   if (!needsTableHealth) return after;
 
   // Clients may have created tables during the deploy.

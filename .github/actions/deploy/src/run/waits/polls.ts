@@ -94,6 +94,9 @@ export function scopeAfterSteps(steps: readonly Step[]): ObservationScope {
   if (operations.every(changesOnlySettings))
     return { machines: hostsOf(steps), probedHosts: [], replicas: 'keep', poll: ['settings'] };
 
+  if (steps.some(({ action }) => action === 'replicate'))
+    return { ...everythingAfter(steps), replicas: 'read', hasRaisedReplicas: true };
+
   return { ...everythingAfter(steps), ...(stoppedNodes(operations).size > 0 && { poll: ['rows'] }) };
 }
 

@@ -30,7 +30,13 @@ import { startContainerStep } from '../nodes/repair.ts';
 import { postponeIfCouldNotStartAgain } from '../nodes/start-again.ts';
 import { blacklistOperations } from '../restarts/blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from '../restarts/leader-first.ts';
-import { describeOutageIfFollowerStops, describeUnavailableData, OUTAGE_ADVICE } from '../restarts/outage.ts';
+import {
+  describeOutageIfFollowerStops,
+  describeSingleReplicas,
+  describeUnavailableData,
+  OUTAGE_ADVICE,
+  SINGLE_REPLICA_ADVICE,
+} from '../restarts/outage.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
 import { machineStep, stopOperation } from '../step-builders.ts';
 import { gatesToStop } from '../stop-gates.ts';
@@ -229,9 +235,12 @@ export function rebootNextMachineRule(view: ClusterView): PlannerDecision | null
 
   const reboot = rebootOfMachine(view, next.host.address);
   const [firstNode] = reboot.nodes;
-  if (firstNode !== undefined && reboot.outage !== null && !view.desired.allow_outage) {
-    const message = `Rebooting ${reboot.address} causes an outage of ${reboot.outage}.`;
-    return refuseWithNodeProblem(firstNode, 'E_OUTAGE', message, OUTAGE_ADVICE);
+  const stopsTablets = reboot.backends.some(node => !holdsNoTablets(node) && !isDown(node));
+  const outage = reboot.outage ?? (stopsTablets ? describeSingleReplicas(view) : null);
+  if (firstNode !== undefined && outage !== null && !view.desired.allow_outage) {
+    const message = `Rebooting ${reboot.address} causes an outage of ${outage}.`;
+    const advice = reboot.outage === null ? SINGLE_REPLICA_ADVICE : OUTAGE_ADVICE;
+    return refuseWithNodeProblem(firstNode, 'E_OUTAGE', message, advice);
   }
 
   const obstacle = whyAnyGateFails(reboot.gates, view);

@@ -34,13 +34,18 @@ export function describeOutageOfRestart(view: ClusterView, node: FeNode | BeNode
   return isDataUnavailable ? describeUnavailableData([node], replicas) : null;
 }
 
-/** A plan warns of tables with one replica, which are unavailable during a BE's restart. Names them if it could not. */
-const unannouncedSingleReplicas = memoize(({ progress, world: { table_replication } }: ClusterView): string | null => {
-  if (progress.was_planned_without_tables !== true || !table_replication.known) return null;
-
-  const tables = tablesWithAtMostReplicas(table_replication.value, 1);
+/** Names the tables with one replica; null if there are none. Any BE may have that replica, because StarRocks moves it. */
+export const describeSingleReplicas = memoize(({ world: { table_replication } }: ClusterView): string | null => {
+  // No BE stops while the tables are unread, because its gate needs them too.
+  const tables = table_replication.known ? tablesWithAtMostReplicas(table_replication.value, 1) : [];
   return tables.length === 0 ? null : `tables with one replica: ${abbreviateList(tables, 3)}`;
 });
+
+/** With `allow_outage`, a plan warns of tables with one replica. Names them if it could not. */
+function unannouncedSingleReplicas(view: ClusterView): string | null {
+  if (view.progress.was_planned_without_tables !== true) return null;
+  return describeSingleReplicas(view);
+}
 
 export const OUTAGE_WITHOUT_MAJORITY = 'the whole cluster: without this FE no quorum of followers remains';
 
@@ -78,11 +83,11 @@ function forbiddenOutage(view: ClusterView, node: FeNode | BeNode): ForbiddenOut
   if (restartOutage !== null) return allow_outage ? null : { of: restartOutage, advice: OUTAGE_ADVICE };
 
   const moveOutage = describeOutageOfMove(view, node);
-  if (moveOutage !== null) return allow_outage ? null : { of: moveOutage, advice: MOVE_ADVICE };
+  if (moveOutage !== null) return allow_outage ? null : { of: moveOutage, advice: SINGLE_REPLICA_ADVICE };
 
   if (isFrontend(node) || holdsNoTablets(node)) return null;
-  const unannouncedOutage = unannouncedSingleReplicas(view);
-  return unannouncedOutage === null ? null : { of: unannouncedOutage, advice: PLAN_AGAIN };
+  const tableOutage = allow_outage ? unannouncedSingleReplicas(view) : describeSingleReplicas(view);
+  return tableOutage === null ? null : { of: tableOutage, advice: allow_outage ? PLAN_AGAIN : SINGLE_REPLICA_ADVICE };
 }
 
 /** Returns the nodes that must not restart, each with its outage. */
@@ -118,6 +123,6 @@ const ACCEPT_OUTAGE = way`Write ${ALLOW_OUTAGE} into cluster.yaml if that is acc
 
 const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began without a leader, so its plan could not warn of them.`;
 
-const MOVE_ADVICE = anyOf(ACCEPT_OUTAGE, manualWay('or give these tables more replicas first.'));
+export const SINGLE_REPLICA_ADVICE = anyOf(ACCEPT_OUTAGE, manualWay('or give these tables more replicas first.'));
 
 export const OUTAGE_ADVICE = anyOf(ACCEPT_OUTAGE, singleWay({ edit: 'add-host' }, 'or add machines first.'));

@@ -14,6 +14,7 @@ import { type World, wantedLocationLabel } from '../world.ts';
 import type { SqlConfigDeviation, SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 import { isRootPasswordUndecided } from './root-password.ts';
 import { liveSettingsReconciler } from './settings.ts';
+import { tableReplicasReconciler } from './table-replicas.ts';
 
 const ROOT_WITHOUT_PASSWORD: SqlConfigDeviation = {
   kind: 'root-open',
@@ -290,6 +291,7 @@ export const SQL_RECONCILERS_BY_ACTION = {
   set: liveSettingsReconciler,
   label: locationLabelReconciler,
   variables: globalVariablesReconciler,
+  replicate: tableReplicasReconciler,
 };
 
 export type SqlStepAction = keyof typeof SQL_RECONCILERS_BY_ACTION;

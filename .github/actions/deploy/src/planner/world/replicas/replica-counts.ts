@@ -1,10 +1,12 @@
 /** Changes of the number of replicas: in cluster.yaml, and in the tables that exist. */
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { escapeControlCharacters } from '../../../base/safe-text/visible.ts';
 import { parseCompiledConf } from '../settings/conf-values.ts';
 import type { MachineFileReader } from '../settings/live-changes.ts';
+import type { World } from '../world.ts';
 import { type TableReplication, tableNameForSql } from './replica-map.ts';
 
 /** Returns `default_replication_num` of the FE on this machine; undefined if its env file does not tell. */
@@ -13,11 +15,25 @@ export function defaultReplicasOn(address: string, texts: MachineFileReader): nu
   return /^\d+$/.test(value ?? '') ? Number(value) : undefined;
 }
 
-/** Whether cluster.yaml asks for more replicas than some FE has given to new tables so far. */
-export const raisesDefaultReplicas = (desired: ClusterJson, deployedText: MachineFileReader): boolean =>
-  desired.hosts.some(
-    ({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < desired.default_replication_num,
-  );
+/**
+ * Whether an existing cluster grows to more replicas: cluster.yaml asks for more than some FE has given to new tables so
+ * far, or than the registered BEs can hold. Accepting the warning `few-replicas` keeps the tables as they are.
+ */
+export function growsToMoreReplicas(
+  desired: ClusterJson,
+  { cluster }: World,
+  deployedText: MachineFileReader,
+): boolean {
+  const { shared_data, accept_warnings = [], default_replication_num: replicas } = desired;
+  if (shared_data !== undefined || accept_warnings.includes(FEW_REPLICAS.name)) return false;
+
+  const rows = cluster.known ? cluster.value.backends.filter(row => row.is_compute_node !== true) : [];
+  const machineCount = new Set(rows.map(({ host }) => host)).size;
+  const declaredCount = desired.hosts.filter(({ be }) => be.some(({ index }) => index !== 'cn')).length;
+  if (machineCount > 0 && machineCount < replicas && replicas <= declaredCount) return true;
+
+  return desired.hosts.some(({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < replicas);
+}
 
 /**
  * Returns the tables that have a partition with fewer replicas than cluster.yaml gives to new tables. A cluster on object
@@ -63,7 +79,7 @@ function replicaScript(
 }
 
 /** Returns the statements that set the table's replica count, also for its future partitions. */
-function replicaCountStatements(table: TableReplication, replicas: number): string[] {
+export function replicaCountStatements(table: TableReplication, replicas: number): string[] {
   const setClause = (property: string): string => `SET ("${property}" = "${replicas}");`;
   if (table.kind === 'view')
     return [

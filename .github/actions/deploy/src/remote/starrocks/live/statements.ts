@@ -1,9 +1,11 @@
 import { type KnownOrUnknown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
+import type { RaiseReplicasStatement } from '../../../planner/world/by-sql/table-replicas.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { statementWithRegisteredAddress } from '../../../planner/world/nodes/renamed-members.ts';
 import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
+import { replicaCountStatements } from '../../../planner/world/replicas/replica-counts.ts';
 import type { BlacklistStatement, LoadStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { applyStatement, handLeadershipOver } from '../apply-statement.ts';
@@ -55,6 +57,7 @@ export class LiveStatements {
 
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
     if (statement.kind === 'awaitLoads') return this.#awaitLoads(statement, leader, watcher);
+    if (statement.kind === 'raiseReplicas') return this.#raiseReplicas(statement, leader, watcher);
     if (statement.kind === 'replaceLeader') return this.#replaceLeader(statement, rows, watcher);
 
     // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
@@ -90,6 +93,26 @@ export class LiveStatements {
   /** Lets the leader check loads against the disks of the BEs that have just joined. */
   showNewDisks(leader: string | null): Promise<KnownOrUnknown<void>> {
     return this.#access.askLeader(leader, showNewDisksToLeader);
+  }
+
+  /**
+   * Skips a table that StarRocks refuses, such as one that is being altered, or that the deploy user may not alter. The
+   * end of the run reads all tables again, and names those that are left.
+   */
+  async #raiseReplicas(
+    { tables, replicas }: RaiseReplicasStatement,
+    leader: string | null,
+    watcher?: ProgressAndAbortOptions,
+  ): Promise<void> {
+    for (const table of tables) {
+      if (watcher?.signal?.aborted === true) return;
+
+      // The default for new partitions comes first, because only the existing partitions show that a table is left.
+      const statements = replicaCountStatements(table, Math.max(replicas, table.most_replicas)).toReversed();
+      await this.#access.askLeader(leader, async sql => {
+        for (const statement of statements) await sql.query(statement.replace(/;$/, ''));
+      });
+    }
   }
 
   #awaitLoads(

@@ -1,4 +1,5 @@
 import { groupBy } from '../../../base/group-by.ts';
+import { parseStarRocksByteSize } from '../../../planner/world/byte-sizes.ts';
 import {
   type ColocationGroup,
   qualifiedTableName,
@@ -37,12 +38,14 @@ export async function readTableReplication(
 
     const tableKind = rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole';
     const tableId = listed.procPath.replace(/.*\//, '');
+    const bytes = rows.reduce((sum, row) => sum + (parseStarRocksByteSize(row['DataSize'] ?? '') ?? 0), 0);
     return [
       {
         database: listed.database,
         table: listed.table,
         fewest_replicas: Math.min(...counts),
         most_replicas: Math.max(...counts),
+        ...(bytes > 0 && { bytes }),
         kind: listed.isMaterializedView ? 'view' : tableKind,
         colocation_group: groups.get(tableId) ?? null,
       },

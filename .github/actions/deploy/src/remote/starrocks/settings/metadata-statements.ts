@@ -12,9 +12,10 @@ import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';
 
 /**
  * The statements that set something that StarRocks stores in its metadata, such as a password or a global variable.
- * Settings of running nodes are not stored, and go through `applyLiveSettings` instead.
+ * Settings of running nodes are not stored, and go through `applyLiveSettings` instead. Each table gets
+ * statements of its own for its replicas.
  */
-type StoredStatement = Exclude<SqlReconcilerStatement, { readonly kind: 'setSettings' }>;
+type StoredStatement = Exclude<SqlReconcilerStatement, { readonly kind: 'setSettings' | 'raiseReplicas' }>;
 
 /**
  * Names the storage volume and the global variables to read from a cluster, in addition to its lists of FEs and BEs.

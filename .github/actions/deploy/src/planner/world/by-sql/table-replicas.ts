@@ -1,0 +1,102 @@
+/** Gives the existing tables the replicas that cluster.yaml has begun to ask for. */
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { backendDataBytes } from '../byte-sizes.ts';
+import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
+import { isServing } from '../nodes/node-state.ts';
+import { dataPathsOf } from '../nodes/placement.ts';
+import { tablesBelowDefaultReplicas } from '../replicas/replica-counts.ts';
+import { qualifiedTableName, type TableReplication } from '../replicas/replica-map.ts';
+import type { World } from '../world.ts';
+import type { SqlConfigReconciler } from './reconciler-types.ts';
+
+export interface RaiseReplicasStatement {
+  readonly kind: 'raiseReplicas';
+  readonly tables: readonly TableReplication[];
+  readonly replicas: number;
+}
+
+/** The copies leave this much of each disk free, which is more than StarRocks needs to take loads and to keep an FE up. */
+const RESERVE = { share: 0.1, bytes: 10 * 2 ** 30 };
+
+/** Returns the bytes of tablets that the BEs of one machine can hold: those that they have, and the room beside them. */
+function capacityOf(backends: readonly BeNode[]): number {
+  const disks = backends.flatMap(
+    node => node.machine?.disks.filter(({ path }) => dataPathsOf(node).includes(path)) ?? [],
+  );
+  // Several folders may be on one disk, which counts once.
+  const distinctDisks = [...new Map(disks.map(disk => [disk.mount_point ?? '/', disk])).values()];
+
+  const room = distinctDisks.map(({ free_bytes, total_bytes }) =>
+    Math.max(0, free_bytes - Math.max(RESERVE.bytes, RESERVE.share * total_bytes)),
+  );
+  return sum(room) + storedBytes(backends);
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
+
+const storedBytes = (backends: readonly BeNode[]): number =>
+  sum(backends.map(({ row }) => (row === null ? 0 : (backendDataBytes(row) ?? 0))));
+
+/**
+ * Returns the tables that a statement can raise and for whose copies each machine has room, the smallest first. StarRocks
+ * raises no materialized view, and a colocated table only outside its group.
+ */
+function tablesToRaise({ desired, world, backends }: ClusterView): TableReplication[] {
+  const replicas = desired.default_replication_num;
+  const serving = backends.filter(node => !isComputeNode(node) && isServing(node));
+  const machines = [...groupBy(serving, ({ host }) => host.address).values()];
+  if (!world.table_replication.known || machines.length < replicas) return [];
+
+  const candidates = tablesBelowDefaultReplicas(desired, world.table_replication.value)
+    .filter(({ kind, colocation_group }) => kind !== 'view' && colocation_group === null)
+    .toSorted((a, b) => (a.bytes ?? 0) - (b.bytes ?? 0));
+
+  // StarRocks spreads the tablets evenly, so the smallest machine decides.
+  let roomLeft = Math.max(0, Math.min(...machines.map(capacityOf)) * machines.length - storedBytes(serving));
+  return candidates.filter(({ bytes = 0, fewest_replicas, most_replicas }) => {
+    roomLeft -= bytes * (Math.max(replicas, most_replicas) - fewest_replicas);
+    return roomLeft >= 0;
+  });
+}
+
+function withRaisedTables(world: World, { tables, replicas }: RaiseReplicasStatement): World['table_replication'] {
+  if (!world.table_replication.known) return world.table_replication;
+
+  const names = new Set(tables.map(qualifiedTableName));
+  const value = world.table_replication.value.map(table => {
+    const count = Math.max(replicas, table.most_replicas);
+    return names.has(qualifiedTableName(table)) ? { ...table, fewest_replicas: count, most_replicas: count } : table;
+  });
+  return { known: true, value };
+}
+
+/** Acts once, in the deploy that raises the default. A table that gets fewer replicas later has them on purpose. */
+export const tableReplicasReconciler: SqlConfigReconciler<RaiseReplicasStatement> = {
+  kind: 'raiseReplicas',
+  stepTitle: 'raise the replicas of tables',
+  nameInErrors: 'raising the replicas of tables',
+  headline: ({ reasonsText }) => `raises the replicas (${reasonsText})`,
+  differences(view) {
+    const coversCluster = view.request.hosts === null && view.request.service === null;
+    const tables = view.world.replica_raise === 'due' && coversCluster ? tablesToRaise(view) : [];
+    if (tables.length === 0) return [];
+
+    const replicas = view.desired.default_replication_num;
+    const names = abbreviateList(tables.map(qualifiedTableName), 3);
+    return [
+      {
+        waveTitle: tableReplicasReconciler.stepTitle,
+        nodeOrHost: null,
+        reason: `${plural(replicas, 'replica')} for ${names}`,
+        statement: { kind: 'raiseReplicas', tables, replicas },
+      },
+    ];
+  },
+  worldAfter: (world, statement) => ({
+    ...world,
+    replica_raise: 'sent',
+    table_replication: withRaisedTables(world, statement),
+  }),
+  proofKey: ({ replica_raise = '' }) => replica_raise,
+};
