@@ -97,7 +97,12 @@ describe('a cluster counts as growing', () => {
 
   it('while an FE has the old default, or the new BEs have not joined', () => {
     expect(growsToMoreReplicas(three, deployed(three), envWith(1))).toBe(true);
-    expect(growsToMoreReplicas(three, becomes(three, one), envWith(3))).toBe(true);
+    expect(growsToMoreReplicas(three, growing([tableWith('shop.notes', 1)]), envWith(3))).toBe(true);
+  });
+
+  it('not if it only gets back the BEs that it has lost', () => {
+    const tables = [tableWith('shop.notes', 1), tableWith('shop.orders', 3)];
+    expect(growsToMoreReplicas(three, growing(tables), envWith(3))).toBe(false);
   });
 
   it('not afterwards, so that a table may have one replica on purpose', () => {

@@ -65,11 +65,11 @@ export async function gatherFactsForPlanner(
 
   const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
   const texts = desiredAndDeployedFileReaders(desired, withLeavingHosts);
-  const isGrowing =
-    options.request.intent === 'converge' && growsToMoreReplicas(cluster, withLeavingHosts, texts.deployedText);
-  const unread: World = isGrowing ? { ...withLeavingHosts, replica_raise: 'due' } : withLeavingHosts;
-  const needsReplicas = mayPlan && (isGrowing || machines.planNeedsReplicas(unread));
-  const world = needsReplicas ? await machines.withReplicas(unread, 'read') : unread;
+  const isGrowing = (known: World): boolean =>
+    options.request.intent === 'converge' && growsToMoreReplicas(cluster, known, texts.deployedText);
+  const needsReplicas = mayPlan && (isGrowing(withLeavingHosts) || machines.planNeedsReplicas(withLeavingHosts));
+  const withTables = needsReplicas ? await machines.withReplicas(withLeavingHosts, 'read') : withLeavingHosts;
+  const world: World = isGrowing(withTables) ? { ...withTables, replica_raise: 'due' } : withTables;
 
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
   const unreachableNotes = unreachable.map(

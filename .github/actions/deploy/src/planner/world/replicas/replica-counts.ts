@@ -1,5 +1,6 @@
 /** Changes of the number of replicas: in cluster.yaml, and in the tables that exist. */
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -17,22 +18,29 @@ export function defaultReplicasOn(address: string, texts: MachineFileReader): nu
 
 /**
  * Whether an existing cluster grows to more replicas: cluster.yaml asks for more than some FE has given to new tables so
- * far, or than the registered BEs can hold. Accepting the warning `few-replicas` keeps the tables as they are.
+ * far, or than its BEs and any of its tables have. Accepting the warning `few-replicas` keeps the tables as they are.
+ * While the tables are unread, this says whether it may grow.
  */
 export function growsToMoreReplicas(
   desired: ClusterJson,
-  { cluster }: World,
+  { cluster, table_replication }: World,
   deployedText: MachineFileReader,
 ): boolean {
   const { shared_data, accept_warnings = [], default_replication_num: replicas } = desired;
   if (shared_data !== undefined || accept_warnings.includes(FEW_REPLICAS.name)) return false;
+  if (desired.hosts.some(({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < replicas))
+    return true;
 
+  // The FEs may have got the new default in a run that could not add the BEs.
   const rows = cluster.known ? cluster.value.backends.filter(row => row.is_compute_node !== true) : [];
   const machineCount = new Set(rows.map(({ host }) => host)).size;
   const declaredCount = desired.hosts.filter(({ be }) => be.some(({ index }) => index !== 'cn')).length;
-  if (machineCount > 0 && machineCount < replicas && replicas <= declaredCount) return true;
+  if (machineCount === 0 || machineCount >= replicas || declaredCount < replicas) return false;
+  if (!table_replication.known) return table_replication === NOT_READ;
 
-  return desired.hosts.some(({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < replicas);
+  // A table with more replicas shows that the cluster has only lost a BE.
+  const tables = table_replication.value;
+  return tables.length > 0 && tables.every(({ most_replicas }) => most_replicas <= machineCount);
 }
 
 /**
