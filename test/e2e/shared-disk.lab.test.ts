@@ -58,7 +58,7 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
     }
 
     const { code, screen } = await runIn(cluster.project, 'status');
-    expect([code, screen]).toEqual([1, expect.stringMatching(/cannot\s+take\s+writes/)]);
+    expect([code, screen]).toEqual([1, expect.stringMatching(/writes:\s+the\s+health\s+check\s+disk-full\s+fails/)]);
     const { findings } = await cluster.run('status');
     expect(findings.filter(({ health }) => health === 'fail').map(({ kind }) => kind)).toEqual(['disk-full']);
   });
