@@ -4,9 +4,12 @@
 # Last changed in starrocks-ha 0.12.0
 name: window
 on:
-  # `compile` writes these times from restart_window. Without a window, it is once a year, because GitHub needs a time.
+  # `compile` writes these times from restart_window. They begin six hours early, because GitHub may start a run that
+  # late. Without a window, it is once a year, because GitHub needs a time.
   schedule:
     - cron: '2 0 1 1 *'
+  # For an outside timer, or a person. Such a run does exactly what a scheduled one does.
+  workflow_dispatch:
 permissions: {}
 jobs:
   clusters:

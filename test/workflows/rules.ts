@@ -78,7 +78,7 @@ const EVENTS: Readonly<Record<string, Yaml>> = {
   'release.yml': { push: { tags: ['v*'] } },
   'repair.yml': { workflow_dispatch: 'any' },
   'update.yml': { schedule: 'any', workflow_dispatch: null },
-  'window.yml': { schedule: 'any' },
+  'window.yml': { schedule: 'any', workflow_dispatch: null },
 };
 
 const ACTION = './.github/actions/deploy';

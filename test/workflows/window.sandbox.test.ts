@@ -105,7 +105,9 @@ describeUnless(hasTools ? null : 'act is missing', 'a cluster with a restart win
     const { log } = await run('schedule', 'drift.yml');
     expect(openIssues(), log).toEqual([]);
 
-    await run('schedule', 'drift.yml', 16);
+    const { jobs } = await run('schedule', 'drift.yml', 16);
+    expect(jobs).toMatchObject({ drift: 'failure' });
+    expect(api.comments.at(-1)?.body).toContain('has missed the restart window');
     expect(openIssues()).toEqual([expect.stringContaining('has missed the restart window')]);
   });
 
@@ -134,6 +136,18 @@ describeUnless(hasTools ? null : 'act is missing', 'a cluster with a restart win
   it('the next run has nothing to do', async () => {
     const { outputs, log } = await night();
     expect([outputs['window.outcome'], await touched()], log).toEqual(['idle', []]);
+  });
+
+  it('an outside timer starts the same run, which takes the approved steps only in the window', async () => {
+    merge(WINDOW, 'timer');
+    repository.setClockAhead(0);
+    await deploy('approved');
+    expect((await run('workflow_dispatch', 'window.yml')).jobs).toEqual({ clusters: 'success', window: 'skipped' });
+
+    const { outputs, log } = await run('workflow_dispatch', 'window.yml', 12);
+
+    expect([outputs['window.outcome'], await touched()], log).toEqual(['changed', [`${address} starrocks-fe`]]);
+    expect(log).toContain('in place of the schedule');
   });
 
   it('a person overrides the window with the form', async () => {

@@ -106,6 +106,13 @@ describe('with a list of operators', () => {
     expect((await start('will', listed, { GITHUB_TRIGGERING_ACTOR: 'olga' })).statement).toContain('olga');
   });
 
+  it('anybody may start the run of the restart window, which takes only approved steps', async () => {
+    const byHand = { GITHUB_EVENT_NAME: 'workflow_dispatch' };
+    const { statement } = await start('timer[bot]', { ...listed, mode: 'deploy', windowUse: 'only-waiting' }, byHand);
+    expect(statement).toContain('timer[bot], in place of the schedule');
+    await expect(start('timer[bot]', { ...listed, mode: 'deploy' }, byHand)).rejects.toMatchObject(REFUSED);
+  });
+
   it('the schedule needs no operator, but its re-run does', async () => {
     const night = { GITHUB_EVENT_NAME: 'schedule' };
     expect((await start('will', listed, night)).statement).toContain('the schedule');

@@ -64,6 +64,17 @@ describe('the comment on the drift issue', () => {
     );
   });
 
+  it('is written once for a missed restart window, and not for a change that still waits', async () => {
+    const waiting = (code: `E_${string}`): RunReport => ({
+      ...seeing(),
+      waiting: [makeProblem({ code, host: '10.0.0.1', message: 'This has to restart.', hint: '' })],
+    });
+    const missed = waiting('E_WINDOW_MISSED');
+
+    expect(await commentsAfter(waiting('E_WINDOW'), missed, missed)).toEqual([0, 1, 1]);
+    expect(api.comments[0]?.body).toMatch(/@olga @omar.*This has to restart/s);
+  });
+
   it('is not written for a warning, until that becomes a failure', async () => {
     expect(await commentsAfter(seeing(filling), seeing(full))).toEqual([0, 1]);
   });

@@ -50,6 +50,9 @@ export async function authorizeChange(request: ChangeRequest, env: ProcessEnviro
 
   const actor = actorOfAttempt(env);
   const startedBy = (role: string): string => `Started by ${actor || 'an unknown user'}${role}. ${approval}`;
+  // Such a run takes only the steps of an earlier approval, and only in the window. So whoever starts it decides nothing.
+  if (request.windowUse === 'only-waiting') return { statement: startedBy(', in place of the schedule'), warnings: [] };
+
   const isApproved = approvers !== null && approvers.length > 0;
   const refusal = (message: string, hint: string) =>
     new DeployError({ code: 'E_NOT_ALLOWED', message: `${message} ${startedBy('')} Nothing was changed.`, hint });

@@ -63,6 +63,10 @@ export function openingForRollout(text: string, nowMs: number, rolloutMs: number
   return openings.find(hasRoom) ?? openings[0] ?? null;
 }
 
+/** Scheduled runs follow each other so closely that one arrives in the first half of a window, however late they all are. */
+export const minutesBetweenScheduledRuns = (windowMinutes: number): number =>
+  [60, 30].find(minutes => 2 * minutes <= windowMinutes) ?? 15;
+
 /** Returns such as `Tue 2027-01-05 02:00 Europe/Berlin`. */
 export function localTimeText(timeMs: number, timeZone: string): string {
   const wallClock = new Date(wallClockOf(timeZone)(timeMs));

@@ -18,11 +18,15 @@ import { escapeMarkdown, workflowRunLink } from './markdown.ts';
 import type { RunReport } from './run-report.ts';
 import { verdictText } from './verdict.ts';
 
-/** Returns the rows of the drift issue that are failures. A warning is none, and neither is a change that awaits its deploy. */
+/**
+ * Returns the rows of the drift issue that are failures. A warning is none, and neither is a change that awaits its
+ * deploy. A missed window is one, because people count on the scheduled run.
+ */
 export function driftFailures(report: RunReport): DriftRow[] {
   const findings = demoteExpectedDeviationsToWarnings(report.findings, [...report.steps, ...(report.waiting ?? [])]);
   const errors = findings.filter(({ severity }) => severity === 'error');
-  return driftRows({ ...report, steps: [], waiting: [], findings: errors });
+  const missed = (report.waiting ?? []).filter(({ code }) => code === 'E_WINDOW_MISSED');
+  return driftRows({ ...report, steps: [], waiting: missed, findings: errors });
 }
 
 const ANNOUNCED = /<!-- starrocks-ha:announced ([0-9a-f ]*) -->\s*/;

@@ -1,16 +1,22 @@
 /** Reads the clock for the planner, which learns only whether the restart window is closed. */
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
-import { openingForRollout, presentOpening } from '../../base/window-times.ts';
+import {
+  minutesBetweenScheduledRuns,
+  type Opening,
+  openingForRollout,
+  presentOpening,
+} from '../../base/window-times.ts';
+import type { Plan } from '../../planner/plan/plan.ts';
 import { expectedPlanSeconds, planInOpenWindow, withClosedWindow } from '../../planner/plan/window-plan.ts';
 import type { RunRequest } from '../../planner/world/cluster-view.ts';
 import type { World } from '../../planner/world/world.ts';
 import type { RunOptions } from '../run-state.ts';
 
-/**
- * No scheduler starts on the minute. A scheduled run that is at most this late counts the whole window, or a rollout that
- * nearly fills the window would never begin.
- */
-const SCHEDULER_DELAY_MS = 15 * 60_000;
+/** No scheduler starts on the minute. */
+const PUNCTUAL_RUN_MINUTES = 15;
+
+/** The time from a run's start until it plans. */
+const JOB_START_MINUTES = 5;
 
 /** Returns the window that holds for this run; undefined for a repair command, and for a person's override. */
 export const windowOfRun = ({ desired, request, windowUse }: RunOptions): string | undefined =>
@@ -30,10 +36,24 @@ function mayRolloutBegin(options: RunOptions, window: string, world: World, nowM
   const opening = presentOpening(window, nowMs);
   if (opening === null || VERB_DESCRIPTIONS[mode].watchesDrift) return false;
 
-  const isOnSchedule = windowUse === 'only-waiting' && nowMs - opening.opensAtMs <= SCHEDULER_DELAY_MS;
-  const rolloutMs = expectedPlanSeconds(planInOpenWindow(desired.cluster, world, request)) * 1000;
+  const plan = planInOpenWindow(desired.cluster, world, request);
+  const isOnSchedule = windowUse === 'only-waiting' && nowMs - opening.opensAtMs <= toleratedDelayMs(opening, plan);
+  const rolloutMs = expectedPlanSeconds(plan) * 1000;
   const chosen = openingForRollout(window, isOnSchedule ? opening.opensAtMs : nowMs, rolloutMs);
   return chosen !== null && chosen.opensAtMs <= nowMs;
+}
+
+/**
+ * A scheduled run that is at most this late counts the whole window, or a rollout that nearly fills the window would
+ * never begin. Restarts pause when the window closes, so they accept the first run that a late scheduler delivers. A
+ * change of the release does not pause, and would go on outside the window.
+ */
+function toleratedDelayMs({ opensAtMs, closesAtMs }: Opening, { waves }: Plan): number {
+  const changesRelease = waves.some(({ steps }) =>
+    steps.some(({ action }) => action === 'upgrade' || action === 'downgrade'),
+  );
+  const firstRunMinutes = minutesBetweenScheduledRuns((closesAtMs - opensAtMs) / 60_000) + JOB_START_MINUTES;
+  return (changesRelease ? PUNCTUAL_RUN_MINUTES : firstRunMinutes) * 60_000;
 }
 
 /** Returns a function that gives the request for the next wave. The window stays closed once it has closed. */

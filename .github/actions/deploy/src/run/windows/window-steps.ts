@@ -198,7 +198,7 @@ async function showWhetherOnTime(run: Run, rest: Rest): Promise<void> {
 
   const state = `has missed the restart window of ${timeText(rest, Date.parse(opens))}`;
   const advice = adviceForClosedWindow(
-    'see why the workflow `window` or your timer has not done it, and wait for the next',
+    'see why no scheduled run has done it (schedulers can be hours late), and wait for the next',
   );
   showRest(run, rest, changesOf(rest, 'E_WINDOW_MISSED', state, advice));
 }
