@@ -24,6 +24,8 @@ export interface CommandSpelling {
   /** The shell text that starts the program, such as `starrocks-ha`; null for npm. */
   readonly program: string | null;
   readonly shell: ShellFamily;
+  /** The program runs in a CI system other than GitHub's, such as GitLab. */
+  readonly isInOtherCi?: boolean;
   /** Turns a path of this process into one for the person's shell, which may be in another folder. */
   readonly pathAtPrompt?: (path: string) => string;
 }
@@ -44,6 +46,12 @@ export function spellCommandsWith(chosen: CommandSpelling): void {
 export function localCommand(...words: readonly string[]): string {
   isSpellingInUse = true;
   return shellLine(words, spelling.shell);
+}
+
+/** Returns a part of a hint that is about GitHub, or `otherwise` in another CI system. A terminal gets the former. */
+export function adviceForGitHub(text: string, otherwise = ''): string {
+  isSpellingInUse = true;
+  return spelling.isInOtherCi === true ? otherwise : text;
 }
 
 /** Spells a path for `localCommand`. Our own commands need no such change, because npm starts them in the same folder again. */

@@ -23,8 +23,10 @@ const git = (...words: string[]): string =>
 const declare = (timeout: number, more = {}): void =>
   cluster.declare({ more: { allow_outage: true, variables: { query_timeout: timeout }, ...more } });
 
-async function job(name: string): Promise<{ readonly exitCode: number; readonly log: string }> {
-  const child = spawn('bash', ['-ec', `exec 2>&1\n${pipeline[name].script.join('\n')}`], {
+async function job(name: string, variables = {}): Promise<{ readonly exitCode: number; readonly log: string }> {
+  const { script, after_script = [':'] } = pipeline[name];
+  const lines = ['exec 2>&1', 'after() {', ...after_script, '}', 'trap after EXIT', ...script];
+  const child = spawn('bash', ['-ec', lines.join('\n')], {
     cwd: cluster.project.folder,
     stdio: ['ignore', 'pipe', 'ignore'],
     env: {
@@ -32,10 +34,12 @@ async function job(name: string): Promise<{ readonly exitCode: number; readonly 
       PATH: `${dirname(process.execPath)}:${process.env['PATH']}`,
       HOME: cluster.project.folder,
       CI: 'true',
+      CLUSTER: 'lab',
       CI_PIPELINE_URL: PIPELINE_URL,
       CI_MERGE_REQUEST_DIFF_BASE_SHA: git('rev-parse', 'HEAD~'),
       GIT_AUTHOR_NAME: 'olga',
       SSH_KEY_FILE: cluster.project.keepKey(),
+      ...variables,
     },
   });
   const [log, [exitCode]] = await Promise.all([text(child.stdout), once(child, 'close')]);
@@ -64,7 +68,11 @@ beforeAll(() => {
   mkdirSync(dirname(inClone(pipeline.variables.PROGRAM)), { recursive: true });
   copyFileSync(program()[0] ?? '', inClone(pipeline.variables.PROGRAM));
   writeFileSync(inClone('.gitignore'), '/key\n/*.json\n/.cache\n');
-  cluster.project.commit('the program');
+  const staging =
+    'cluster: staging\nstarrocks: { version: 4.1.8 }\nmaster_host: 127.0.0.241\ndefault_replication_num: 1\nhosts: [127.0.0.241]\n';
+  mkdirSync(inClone('clusters/staging'), { recursive: true });
+  writeFileSync(inClone('clusters/staging/cluster.yaml'), staging);
+  cluster.project.commit('the program, and a second cluster');
 });
 
 it('the pipeline shows the steps of a new cluster, deploys them, and records who did', async () => {
@@ -84,7 +92,7 @@ it('a merge request gets its review as text and as JSON', async () => {
 
   expect(await passes('review')).toContain('query_timeout');
 
-  expect(artifact('review.json')).toMatchObject({
+  expect(artifact('review-lab.json')).toMatchObject({
     cluster: 'lab',
     base: git('rev-parse', 'HEAD~'),
     outcome: 'differs',
@@ -116,7 +124,7 @@ it.each([
   ['a plan without its steps', (plan: object) => JSON.stringify({ ...plan, approval: null }), 'holds no plan'],
 ])('%s allows nothing', async (_name, damage, words) => {
   await passes('plan');
-  writeFileSync(inClone('plan.json'), damage(artifact('plan.json')));
+  writeFileSync(inClone('plan-lab.json'), damage(artifact('plan-lab.json')));
 
   await expectRefusedDeploy(words);
 });
@@ -131,8 +139,44 @@ it('a new plan is deployed, and a retry of that job changes nothing', async () =
   expect(await cluster.containers()).toEqual(before);
 });
 
+it('a job with a bad key shows why, and advises no command of GitHub', async () => {
+  writeFileSync(inClone('key.json'), 'half a key');
+
+  const { exitCode, log } = await job('plan', { SSH_KEY_FILE: inClone('key.json') });
+
+  expect([exitCode, log]).toEqual([1, expect.stringMatching(/^failed\nE_KEY_FORMAT .+ Paste the whole file/m)]);
+  expect(log).not.toMatch(/gh secret|GitHub/);
+});
+
+it('the scheduled jobs take the steps that wait for the window, and drift is red until a deploy has approved them', async () => {
+  const timeOfDayIn = (hours: number): string => new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16);
+  const more = {
+    allow_outage: true,
+    variables: { query_timeout: 502 },
+    restart_window: `${timeOfDayIn(11)}-${timeOfDayIn(15)} UTC`,
+  };
+  cluster.declare({ defaults: { be_env: { ZONE: 'b' } }, more });
+  expect((await job('drift')).exitCode).toBe(2);
+
+  await passes('plan');
+  expect((await job('deploy')).exitCode).toBe(pipeline.deploy.allow_failure.exit_codes);
+  await passes('drift');
+  const before = await cluster.containers();
+  expect(await passes('window')).toContain('the restart window is closed');
+
+  const night = '--import=data:text/javascript,Date.now=(now=>()=>now()+12*3600000)(Date.now)';
+  const { exitCode, log } = await job('window', { NODE_OPTIONS: night });
+  expect([exitCode, await cluster.touchedSince(before)], log).toEqual([0, [`${cluster.host(0).address} starrocks-be`]]);
+});
+
+it('the job `backup` fails for a cluster that names no bucket', async () => {
+  const { exitCode, log } = await job('backup');
+  expect([exitCode, log]).toEqual([1, expect.stringContaining('does not say where backups go')]);
+});
+
 it('a change that a deploy would refuse fails the review', async () => {
   declare(502, { cluster: 'renamed' });
 
-  expect((await job('review')).exitCode).toBe(1);
+  const { exitCode, log } = await job('review', { CLUSTER: 'renamed' });
+  expect([exitCode, log]).toEqual([1, expect.stringContaining('refuse')]);
 });

@@ -5,7 +5,7 @@ import { Writable } from 'node:stream';
 const LIMIT_MINUTES = 5;
 
 /** CI systems set `CI` for their jobs. */
-const isCiJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI'] ?? '');
+export const isCiJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI'] ?? '');
 
 /** Whether a person can answer prompts: the program runs in a terminal, and not in a CI job. */
 export const canPromptUser = (): boolean =>

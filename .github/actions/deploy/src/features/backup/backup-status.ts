@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { adviceForGitHub, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import {
@@ -109,5 +109,5 @@ const missingKeysError = (names: readonly string[]): DeployError =>
   new DeployError({
     code: 'E_SECRET_MISSING',
     message: `This run does not have the keys of the bucket in ${names.join(' and ')}.`,
-    hint: 'Set these environment variables. In a workflow, write them under `env` of the step that runs the Action.',
+    hint: `Set these environment variables.${adviceForGitHub(' In a workflow, write them under `env` of the step that runs the Action.')}`,
   });

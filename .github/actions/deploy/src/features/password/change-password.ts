@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { adviceForGitHub, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
@@ -359,7 +359,7 @@ function nextStepSentence({ options, change }: PasswordRun): string {
   if (oldPassword === newPassword) return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
 
   const secret = oldPasswordEnvName === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
-  return `Now put it into ${oldPasswordEnvName}, in your shell and in ${secret} on GitHub: until then, every deploy fails with E_PASSWORD_WRONG.${typed?.new ? '' : ` Then delete ${newPasswordEnvName}.`}`;
+  return `Now put it into ${oldPasswordEnvName}, in your shell and in ${adviceForGitHub(`${secret} on GitHub`, 'the variables of your CI system')}: until then, every deploy fails with E_PASSWORD_WRONG.${typed?.new ? '' : ` Then delete ${newPasswordEnvName}.`}`;
 }
 
 const undeclaredPasswordError = () =>

@@ -1,4 +1,4 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { adviceForGitHub, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { diffGeneratedFolder, invalidClusterError, stalePaths } from './check-generated.ts';
 import { type DesiredState, desiredStateOfCompile, readDesiredState } from './desired-state.ts';
@@ -23,7 +23,7 @@ export async function readDeclaredState(clusterFile: string | null, generated: s
   const diff = clusterFile === null ? null : await diffGeneratedFolder(clusterFile, generated);
 
   if (diff?.compiled && stalePaths(diff).length > 0) {
-    const warning = `${generated}/ is not up to date, so this run uses ${clusterFile}. Before you deploy, run ${quoteCommand('compile')} and commit the result, or run the workflow \`compile\` on GitHub.`;
+    const warning = `${generated}/ is not up to date, so this run uses ${clusterFile}. Before you deploy, run ${quoteCommand('compile')} and commit the result${adviceForGitHub(', or run the workflow `compile` on GitHub')}.`;
     return { desired: desiredStateOfCompile(diff.compiled), warnings: [warning] };
   }
 

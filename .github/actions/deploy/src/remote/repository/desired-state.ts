@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { adviceForGitHub, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import type { EmittedCluster } from '#compiler/emit/emit.ts';
 import { DIGESTS_FILE, parseDigestsFile, type RecordedDigestsByService } from '#compiler/emit/kept-digests.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
@@ -19,7 +19,7 @@ export interface DesiredState {
   readonly digests?: RecordedDigestsByService;
 }
 
-export const RECOMPILE_HINT = `Run ${quoteCommand('compile')} and commit generated/, or run the workflow \`compile\` on GitHub. Never edit files there by hand.`;
+export const RECOMPILE_HINT = `Run ${quoteCommand('compile')} and commit generated/${adviceForGitHub(', or run the workflow `compile` on GitHub')}. Never edit files there by hand.`;
 
 /**
  * Reads the folder, without the files that differ from their checksums in cluster.json.

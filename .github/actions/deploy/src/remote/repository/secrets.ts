@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { adviceForGitHub } from '#compiler/diagnostics/command-text.ts';
 import { secretsIn } from '#compiler/rules/secret-detection.ts';
 import { DeployError } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
@@ -124,7 +125,10 @@ export function readServiceSecrets(
     throw new DeployError({
       code: 'E_SECRET_MISSING',
       message: `cluster.yaml reads secrets from ${missing.join(', ')}, but this run has no such environment variable.`,
-      hint: `Set it; in a workflow, write \`${first}: \${{ secrets.${first} }}\` under \`env\` of the step that runs the Action.`,
+      hint: adviceForGitHub(
+        `Set it; in a workflow, write \`${first}: \${{ secrets.${first} }}\` under \`env\` of the step that runs the Action.`,
+        'Add it to the variables of this job.',
+      ),
     });
   }
 

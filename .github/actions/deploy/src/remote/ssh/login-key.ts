@@ -6,6 +6,7 @@ import ssh2, {
   type SignCallback,
   type SigningRequestOptions,
 } from 'ssh2';
+import { adviceForGitHub } from '#compiler/diagnostics/command-text.ts';
 import { normalizeToAscii } from '#compiler/source/file-characters.ts';
 import { DeployError } from '../../base/error.ts';
 import { readSshString, readSshStrings } from './ssh-string.ts';
@@ -197,8 +198,7 @@ function parseIdentities(answer: Buffer): readonly Buffer[] {
 const keyFormatError = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_KEY_FORMAT', message, hint });
 
-const PASTE_HINT =
-  'Paste the whole file, from -----BEGIN to -----END, for example with `gh secret set SSH_PRIVATE_KEY < FILE`.';
+const PASTE_HINT = `Paste the whole file, from -----BEGIN to -----END${adviceForGitHub(', for example with `gh secret set SSH_PRIVATE_KEY < FILE`')}.`;
 
 interface CachedKey {
   readonly keyText: string;
@@ -300,7 +300,7 @@ function parsePrivateKey(keyText: string, passphrase: string | null): ParsedKey 
   if (/no passphrase given/i.test(parserMessage)) {
     throw new PassphraseError(
       'The SSH key is protected by a passphrase, and none was given.',
-      'Give the input ssh-passphrase (in a terminal SSH_PASSPHRASE), or a key without one.',
+      `Give ${adviceForGitHub('the input ssh-passphrase (in a terminal SSH_PASSPHRASE)', 'the passphrase in SSH_PASSPHRASE')}, or a key without one.`,
     );
   }
   if (/bad passphrase|integrity check|bad decrypt/i.test(parserMessage)) {

@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { localCommand } from '#compiler/diagnostics/command-text.ts';
+import { adviceForGitHub, localCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 
@@ -8,7 +8,7 @@ export const passwordMakingCommand = (): string =>
   localCommand('node', '-p', 'require("crypto").randomBytes(18).toString("base64url")');
 
 const howToGivePassword = (variable: string): string =>
-  `Set the environment variable ${variable}; in the workflow, give the Action the input starrocks-password from a secret. For a new cluster, \`${passwordMakingCommand()}\` makes a good password: keep it in your password manager.`;
+  `Set the environment variable ${variable}${adviceForGitHub('; in the workflow, give the Action the input starrocks-password from a secret')}. For a new cluster, \`${passwordMakingCommand()}\` makes a good password: keep it in your password manager.`;
 
 export const emptyPasswordVariableError = (variable: string): DeployError =>
   new DeployError({

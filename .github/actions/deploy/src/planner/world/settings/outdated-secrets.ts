@@ -1,4 +1,5 @@
 /** A secret is outdated if an earlier run has replaced the value that this run finds in its environment. */
+import { adviceForGitHub } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, byHand, command, type RemedyPlace, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import type { StorageVolume } from '../nodes/status-rows.ts';
@@ -23,6 +24,6 @@ export const adviceForOutdatedSecrets = (
   scope: RemedyPlace = {},
 ): Advice =>
   anyOf(
-    way`${byHand('other', 'Update your shell or the GitHub secret')} before you ${RUN_AGAIN}.`,
+    way`${byHand('other', adviceForGitHub('Update your shell or the GitHub secret', 'Update the variable of this job'))} before you ${RUN_AGAIN}.`,
     way`To go back on purpose, run ${command(verb, scope, { 'revert-secrets': '' })}.`,
   );
