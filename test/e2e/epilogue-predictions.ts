@@ -63,8 +63,11 @@ export const goesOn = ({ kind }: Meaning): boolean => kind === 'nothing stops' |
 
 /** Throws for words that promise nothing that a client could check, and for words that are new. */
 export function meaningOf(prediction: string): Meaning {
-  if (prediction === 'nothing stops') return { kind: 'nothing stops' };
-  if (/^(\d+ to|about) \d+ s without a leader$/.test(prediction)) return { kind: 'election' };
+  // The clients of an epilogue create no partition. The story `failing-writes` tries that.
+  const ofPartitions = '(new partitions fail|some new partitions may fail)';
+  if (new RegExp(`^(nothing stops|${ofPartitions})$`).test(prediction)) return { kind: 'nothing stops' };
+  if (new RegExp(`^(\\d+ to|about) \\d+ s without a leader(, and ${ofPartitions})?$`).test(prediction))
+    return { kind: 'election' };
   if (/^outage: (no other FE can lead|\d+ of \d+ voting FEs left|no other (BEs|CNs) run)$/.test(prediction))
     return { kind: 'whole outage' };
   const [, effect, list = ''] = /^(outage possible|loads may fail): (.+)$/.exec(prediction) ?? [];

@@ -107,6 +107,26 @@ describe('the judge', () => {
     expect(complaintsAbout(await siteWith(TWO_BES_DOWN), { status })).toEqual(kinds);
   });
 
+  const ONE_DOWN = 'the BE on 10.0.0.3 is down';
+  const LEDGER = `analytics cannot take writes into shop.ledger: ${ONE_DOWN}.`;
+  const PARTITIONS = 'INSERT OVERWRITE, refreshes of views and loads that need a new partition';
+  const DUE = 'shop.events needs a new partition for rows from 2026-12-02 on.';
+
+  it.each([
+    [`${LEDGER} ${PARTITIONS} fail. ${DUE}`, []],
+    [LEDGER, ['omits: partitions']],
+    [`${LEDGER} ${PARTITIONS} fail.`, ['omits: partitions']],
+    [`${LEDGER} ${PARTITIONS} fail for the colocated table shop.parts. ${DUE}`, ['omits: partitions']],
+    [`${LEDGER} ${PARTITIONS} may fail. ${DUE}`, ['vague']],
+    [`${LEDGER} ${PARTITIONS} fail. ${DUE.replace('02', '03')}`, ['false: partition-due']],
+    [
+      `analytics takes reads and writes, but no new partitions: ${ONE_DOWN}. ${DUE}`,
+      ['false: clients', 'omits: writes'],
+    ],
+  ])('with one of three BEs down and each kind of table, finds in "%s": %j', async (status, kinds) => {
+    expect(complaintsAbout(await siteWith({ ...ONE_BE_DOWN, tables: 'special' }), { status })).toEqual(kinds);
+  });
+
   it('rejects the exit code 0 while writes fail', async () => {
     expect(complaintsAbout(await siteWith(TWO_BES_DOWN), { status: TRUE_VERDICT }, 0)).toEqual(['exit-code']);
   });

@@ -12,7 +12,9 @@ describe.skipIf(!hasRelease('0.10.0'))('the judge of words, on the code of 0.10.
 
   /** Returns the kinds of complaints, each behind its command. The snapshot has the screens in a terminal, with the reasons. */
   async function complaintsAbout(trouble: Partial<Scene>): Promise<string[]> {
-    const complaints = await complaintsIn(player, { ...QUIET_DAY, ...trouble });
+    // No screen of that version knows of new partitions, which has a test of its own.
+    const all = await complaintsIn(player, { ...QUIET_DAY, ...trouble });
+    const complaints = all.filter(({ kind }) => !kind.includes('partitions'));
     const inTerminal = complaints.filter(({ screen }) => screen.form === 'terminal');
     for (const screen of new Set(inTerminal.map(one => one.screen))) {
       const reasons = inTerminal.flatMap(one => (one.screen === screen ? `WRONG: ${one.why}` : []));
@@ -23,7 +25,12 @@ describe.skipIf(!hasRelease('0.10.0'))('the judge of words, on the code of 0.10.
 
   const including = (...kinds: string[]) => expect.arrayContaining(kinds);
 
-  it('has no complaint about a healthy cluster', async () => {
+  it('finds that nothing says that new partitions fail while one of three BEs is down', async () => {
+    const complaints = await complaintsIn(player, { ...QUIET_DAY, faults: [{ kind: 'be-crashes', at: 2 }] });
+    expect(complaints.map(({ kind }) => kind)).toContain('omits: partitions');
+  });
+
+  it('has no other complaint about a healthy cluster', async () => {
     const commands = ['status', 'verify', 'drift', 'diagnose', 'look', 'history', 'deploy'] as const;
     expect(await complaintsAbout({ commands })).toEqual([]);
   });

@@ -15,7 +15,15 @@ it('in random worlds, no command says more than is true, omits that clients fail
   }
 });
 
+const ONE_BE_DOWN = {
+  tables: 'special',
+  faults: [{ kind: 'be-crashes', at: 2 }],
+  commands: ['status', 'look'],
+} as const;
+
 it.each<[string, Partial<Scene>]>([
+  ['each kind of table, and one of three BEs down', ONE_BE_DOWN],
+  ['each kind of table, and one of four BEs down', { ...ONE_BE_DOWN, shape: 'four BEs' }],
   [
     'an unread blacklist beside a dead BE',
     {

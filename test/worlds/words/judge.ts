@@ -1,7 +1,17 @@
 /** Holds what screens say against the truth of their site, and against each other. */
 import { type Claim, type ClientClaim, type Reading, readScreen } from './reading.ts';
 import type { Command, Moment, Screen } from './screen.ts';
-import { containerOf, hasQuorum, isRunning, listens, type Node, type OpenRun, type Site } from './site.ts';
+import {
+  containerOf,
+  dayOf,
+  hasQuorum,
+  isRunning,
+  listens,
+  type Node,
+  type OpenRun,
+  type Site,
+  type Table,
+} from './site.ts';
 import {
   type Access,
   type ClientResults,
@@ -12,6 +22,9 @@ import {
   isInPlainSight,
   isLed,
   isListedAlive,
+  partitionResults,
+  partitionResultsWithout,
+  type Result,
   resultsWithout,
   withoutStartingNodes,
 } from './truth.ts';
@@ -62,11 +75,36 @@ class Truth {
   }
 }
 
-function isClientClaimTrue({ access, says, tables }: ClientClaim, { now }: Truth): boolean {
+type TableClaim = Pick<ClientClaim, 'says' | 'tables'>;
+
+function isTableClaimTrue({ says, tables }: TableClaim, results: Readonly<Record<string, Result>>): boolean {
   if (says === 'flaky') return true;
-  const fitting = tablesWhere(now, access, says);
-  if (typeof tables === 'string') return fitting.length === Object.keys(now[access]).length;
+  const fitting = Object.keys(results).filter(table => results[table] === says);
+  if (typeof tables === 'string') return fitting.length === Object.keys(results).length;
   return tables.names.every(name => fitting.includes(name)) && tables.names.length + tables.unnamed <= fitting.length;
+}
+
+const tablesWithTrait = ({ tables }: Site, wanted: Table['trait']): string[] =>
+  tables.flatMap(({ name, trait }) => (trait === wanted ? `shop.${name}` : []));
+
+/** `works`: the death of this machine costs no table its new partitions. `fails`: no table gets one afterwards. */
+function arePartitionsAsPredicted(
+  { host, says }: Extract<Claim, { kind: 'partitions-if-it-fails' }>,
+  site: Site,
+): boolean {
+  if (says === 'fails') {
+    const after = partitionResultsWithout(withoutStartingNodes(site), host);
+    return Object.values(after).every(result => result === 'fails');
+  }
+
+  const [now, anyway, after] = [
+    partitionResults(site),
+    partitionResultsWithout(site, ''),
+    partitionResultsWithout(site, host),
+  ];
+  return Object.keys(after).every(
+    table => after[table] !== 'fails' || now[table] === 'fails' || anyway[table] === 'fails',
+  );
 }
 
 /** An FE that waits for a quorum has a process, but no open port. It may count as running, or as down. */
@@ -117,7 +155,17 @@ function isTrue(claim: Claim, truth: Truth): boolean {
 
   switch (claim.kind) {
     case 'clients':
-      return isClientClaimTrue(claim, truth);
+      return isTableClaimTrue(claim, now[claim.access]);
+    case 'new-partitions':
+      return isTableClaimTrue(claim, partitionResults(site));
+    case 'partitions-if-it-fails':
+      return arePartitionsAsPredicted(claim, site);
+    case 'partition-due':
+      return tablesWithTrait(site, 'daily partitions').includes(claim.table) && claim.day === dayOf(site, 1);
+    case 'colocated':
+      return claim.tables.every(table => tablesWithTrait(site, 'colocated').includes(table));
+    case 'quorum-unread':
+      return !isInPlainSight(site);
     case 'count':
       return isCountTrue(claim, site);
     case 'run':
@@ -193,7 +241,7 @@ const clientClaimsOf = ({ opening }: Reading): (Claim & ClientClaim)[] =>
   opening.filter(claim => claim.kind === 'clients');
 
 /** Returns the tables among these of which no claim warns. */
-function leftOut(tables: readonly string[], warnings: readonly ClientClaim[]): string[] {
+function leftOut(tables: readonly string[], warnings: readonly TableClaim[]): string[] {
   const lists = warnings.flatMap(claim => (typeof claim.tables === 'string' ? [] : claim.tables));
   if (lists.length < warnings.length) return [];
   const unnamed = lists.reduce((sum, list) => sum + list.unnamed, 0);
@@ -222,6 +270,31 @@ function omittedFailures({ command }: Screen, reading: Reading, { site, now }: T
       ? { kind: 'vague', why: `Everything shows that ${access} fail, but the opening only says that they may.` }
       : [];
   });
+}
+
+/** If a table takes ordinary writes and no new partition, the opening must say so, and when the next one is due. */
+function omittedPartitions(reading: Reading, { site, now }: Truth): Objection[] {
+  const results = partitionResults(site);
+  const failing = tablesWhere(now, 'writes', 'works').filter(table => results[table] === 'fails');
+  const ofPartitions = reading.opening.filter(claim => claim.kind === 'new-partitions');
+  const ofWrites = clientClaimsOf(reading).filter(({ access, says }) => access === 'writes' && says !== 'works');
+  const hasChecked = reading.opening.every(({ kind }) => kind !== 'not-checked');
+
+  const omitted = hasChecked ? leftOut(failing, [...ofPartitions, ...ofWrites]) : [];
+  if (omitted.length > 0)
+    return [{ kind: 'omits: partitions', why: `The opening does not say that ${omitted} can get no new partition.` }];
+  if (!isInPlainSight(site) || ofPartitions.length === 0) return [];
+
+  const certain = ofPartitions.filter(({ says }) => says === 'fails');
+  if (leftOut(failing, certain).length > 0)
+    return [
+      { kind: 'vague', why: 'Everything shows that new partitions fail, but the opening only says that they may.' },
+    ];
+
+  const isDue = tablesWithTrait(site, 'daily partitions').some(table => failing.includes(table));
+  return isDue && reading.opening.every(({ kind }) => kind !== 'partition-due')
+    ? [{ kind: 'omits: partitions', why: 'The opening does not say when the next partition is due.' }]
+    : [];
 }
 
 /** An open run leaves its record on the machines of the FEs. `look` reads no records. */
@@ -287,6 +360,7 @@ export function judgeMoment({ site, screens }: Moment): Complaint[] {
       ...falseClaims(reading, truth),
       ...omittedRun(screen, reading, truth),
       ...(givesVerdict ? [...omittedFailures(screen, reading, truth), ...wrongExitCode(screen, reading, truth)] : []),
+      ...(givesVerdict ? omittedPartitions(reading, truth) : []),
       ...(first === undefined ? [] : disagreement(first, [screen, reading], site)),
     ];
     return objections.map(objection => ({ ...objection, screen }));

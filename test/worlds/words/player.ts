@@ -59,15 +59,24 @@ function tablesOf({ tables }: Layout, nodes: readonly Node[], replicas: number):
       .map(({ id }) => id);
   const pair = Math.min(2, replicas);
 
+  const further: Record<Layout['tables'], Table[]> = {
+    alike: [],
+    mixed: [
+      { name: 'scratch', replicas: 1, tablets: [tablet(backends.length - 1, 1)] },
+      { name: 'visits', replicas: pair, tablets: [tablet(1, pair)] },
+    ],
+    special: [
+      { name: 'ledger', replicas, tablets: [tablet(1, replicas)], trait: 'write_quorum ALL' },
+      { name: 'parts', replicas, tablets: [tablet(0, replicas)], trait: 'colocated' },
+      { name: 'events', replicas, tablets: [tablet(0, replicas)], trait: 'daily partitions' },
+      { name: 'totals', replicas, tablets: [tablet(0, replicas)], trait: 'materialized view' },
+    ],
+  };
+
   return [
     { name: 'orders', replicas, tablets: backends.map((_, at) => tablet(at, replicas)) },
     { name: 'prices', replicas, tablets: [tablet(0, replicas)] },
-    ...(tables === 'alike'
-      ? []
-      : [
-          { name: 'scratch', replicas: 1, tablets: [tablet(backends.length - 1, 1)] },
-          { name: 'visits', replicas: pair, tablets: [tablet(1, pair)] },
-        ]),
+    ...further[tables],
   ];
 }
 

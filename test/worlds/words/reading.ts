@@ -12,8 +12,19 @@ export interface ClientClaim {
   readonly tables: 'all' | 'others' | { readonly names: readonly string[]; readonly unnamed: number };
 }
 
+/** About the writes that create a partition. */
+export interface PartitionClaim extends Pick<ClientClaim, 'says' | 'tables'> {
+  readonly kind: 'new-partitions';
+}
+
 type Meaning =
   | ClientClaim
+  | PartitionClaim
+  | { readonly kind: 'colocated'; readonly tables: readonly string[] }
+  | { readonly kind: 'partition-due'; readonly table: string; readonly day: string }
+  | { readonly kind: 'partitions-if-it-fails'; readonly host: string; readonly says: 'works' | 'fails' }
+  /** It takes back, for the tables with `write_quorum` ALL, that writes work. */
+  | { readonly kind: 'quorum-unread' }
   | { readonly kind: 'healthy' | 'as-declared' | 'all-run' | 'no-leader' | 'no-quorum' | 'survives-any-loss' }
   | { readonly kind: 'foreign-program' | 'setting-without-run' | 'not-checked' | 'blacklist-unread' }
   | { readonly kind: 'cannot-create'; readonly replicas: number }
@@ -99,6 +110,12 @@ const both = (says: ClientClaim['says']): ClientClaim[] => [
   clients('writes', says, undefined),
 ];
 
+const partitions = (says: ClientClaim['says'], tables: string | undefined): PartitionClaim => ({
+  kind: 'new-partitions',
+  says,
+  tables: clients('writes', says, tables).tables,
+});
+
 const NO_CLAIM_OF_NODES =
   '(?:does|do) not answer|(?:is|are) slow to answer|(?:has|have) no free connection|answers? with an error|(?:is|are) not in service';
 
@@ -169,7 +186,22 @@ const OPENING: readonly Rule[] = [
   ]),
   rule('INSERTs and loads fail', just(clients('writes', 'fails', undefined))),
   rule(`${CLUSTER} takes reads and writes`, () => both('works')),
-  rule(`${CLUSTER} takes reads and writes, but (?<cause>.*)`, groups => [...both('works'), ...because(groups)]),
+  rule(
+    `${CLUSTER} takes reads and writes, but (?:(?<none>no new partitions: )|not every new partition: )?(?<cause>.*)`,
+    groups => [...both('works'), ...(groups['none'] ? [partitions('fails', undefined)] : []), ...because(groups)],
+  ),
+  rule(
+    `INSERT OVERWRITE, refreshes of views and loads that need a new partition (?<may>may )?fail(?: for (?<colocated>the colocated tables? )?${TABLES})?(?<others>, and may fail for others)?`,
+    ({ may, colocated, tables, others }) => [
+      partitions(may ? 'flaky' : 'fails', tables),
+      ...(colocated ? [{ kind: 'colocated', tables: namesIn(tables ?? '') } as const] : []),
+      ...(others ? [partitions('flaky', 'others')] : []),
+    ],
+  ),
+  rule('(?<table>\\S+) needs a new partition for rows from (?<day>\\S+) on', ({ table = '', day = '' }) => [
+    { kind: 'partition-due', table, day },
+  ]),
+  rule('Tables with write_quorum ALL, if there are any, may take no writes', just({ kind: 'quorum-unread' })),
   rule(`${CLUSTER} is degraded: (?<cause>.*)`, because),
   rule('Other (?<access>reads|writes) may fail too', ({ access }) => [clients(access as Access, 'flaky', 'others')]),
   rule('A blacklist could not be read, and may hide failing reads and writes', () => [
@@ -290,7 +322,18 @@ const BE_CELLS = (host: string): Rule[] => [
 ];
 
 const FAILURE_CELLS = (host: string): Rule[] => [
-  rule('nothing stops|about 60 s without a leader', just({ kind: 'if-it-fails', host, effect: 'nothing' })),
+  rule(
+    'nothing stops|about 60 s without a leader',
+    just({ kind: 'if-it-fails', host, effect: 'nothing' }, { kind: 'partitions-if-it-fails', host, says: 'works' }),
+  ),
+  rule(
+    '(?:about 60 s without a leader, and )?new partitions fail',
+    just({ kind: 'if-it-fails', host, effect: 'nothing' }, { kind: 'partitions-if-it-fails', host, says: 'fails' }),
+  ),
+  rule(
+    '(?:about 60 s without a leader, and )?some new partitions may fail',
+    just({ kind: 'if-it-fails', host, effect: 'nothing' }),
+  ),
   rule('loads may fail: .*', just({ kind: 'if-it-fails', host, effect: 'only-writes' })),
   rule('outage: .*', just({ kind: 'if-it-fails', host, effect: 'outage' })),
   rule('it is down already', just({ kind: 'machine-down', host })),

@@ -32,8 +32,11 @@ export const HIDINGS = ['ssh', 'docker', 'every-docker', 'answer', 'tablets', 'b
 /** A cluster with its trouble. `at` chooses among the possible places, so that a scene shrinks well. */
 export interface Scene {
   readonly shape: keyof typeof SHAPES;
-  /** `mixed` adds a table with one replica and a table with two. */
-  readonly tables: 'alike' | 'mixed';
+  /**
+   * `mixed` adds a table with one replica and a table with two. `special` adds a table with `write_quorum` ALL, a colocated
+   * table, a table with daily partitions, and a materialized view.
+   */
+  readonly tables: 'alike' | 'mixed' | 'special';
   /** A change of cluster.yaml, and what has become of its deploy after `at` states of its operations. */
   readonly change: {
     readonly kind: 'upgrade' | 'setting';
@@ -78,7 +81,7 @@ const someCommands: fc.Arbitrary<readonly Command[]> = fc.oneof(
 export const scenes = (commands: 'all' | 'some'): fc.Arbitrary<Scene> =>
   fc.record({
     shape: fc.constantFrom('three machines', 'three machines', ...(Object.keys(SHAPES) as Scene['shape'][])),
-    tables: fc.constantFrom('alike', 'mixed'),
+    tables: fc.constantFrom('alike', 'mixed', 'special'),
     change: fc.option(
       fc.record({
         kind: fc.constantFrom('upgrade', 'upgrade', 'setting'),

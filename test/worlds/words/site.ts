@@ -20,6 +20,7 @@ export interface Table {
   readonly replicas: number;
   /** For each tablet, the BackendIds of its replicas. */
   readonly tablets: readonly (readonly string[])[];
+  readonly trait?: 'write_quorum ALL' | 'colocated' | 'daily partitions' | 'materialized view';
 }
 
 /** An FE loses all this when it stops. */
@@ -90,6 +91,10 @@ export interface Site {
   }[];
   readonly run: OpenRun | null;
 }
+
+/** Returns the day, as `2026-12-01`, so many days from now. A table with daily partitions has only that of today. */
+export const dayOf = ({ nowMs }: Site, daysAhead: number): string =>
+  new Date(nowMs + daysAhead * 86_400_000).toISOString().slice(0, 10);
 
 export const FRONTEND = 'starrocks-fe';
 

@@ -1,6 +1,6 @@
 /** How the FEs of a site answer the statements that read. */
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
-import { isRunning, type Node, nodesOfKind, type Site, servesQueries, type Table } from './site.ts';
+import { dayOf, isRunning, type Node, nodesOfKind, type Site, servesQueries, type Table } from './site.ts';
 
 type Row = Readonly<Record<string, string>>;
 
@@ -111,17 +111,28 @@ function statisticRows(site: Site): Row[] {
 }
 
 const tableRows = ({ tables }: Site): Row[] =>
-  tables.map(({ name, replicas, tablets }, at) => ({
+  tables.map(({ name, replicas, tablets, trait }, at) => ({
     TableId: String(FIRST_TABLE_ID + at),
     TableName: name,
-    Type: 'OLAP',
+    Type: trait === 'materialized view' ? 'MATERIALIZED_VIEW' : 'OLAP',
     ReplicaCount: String(replicas * tablets.length),
   }));
 
-const partitionRow = ({ name, replicas, tablets }: Table): Row => ({
+const colocationRows = ({ tables }: Site): Row[] =>
+  tables.flatMap(({ name, trait }, at) =>
+    trait === 'colocated'
+      ? { GroupId: `1.${at}`, GroupName: `1_${name}`, TableIds: String(FIRST_TABLE_ID + at), TableNames: name }
+      : [],
+  );
+
+const rangeOfToday = (site: Site): string =>
+  `[types: [DATE]; keys: [${dayOf(site, 0)}]; ..types: [DATE]; keys: [${dayOf(site, 1)}]; )`;
+
+const partitionRow = (site: Site, { name, replicas, tablets, trait }: Table): Row => ({
   PartitionId: '1',
   PartitionName: name,
-  PartitionKey: '',
+  PartitionKey: trait === 'daily partitions' ? 'day' : '',
+  Range: trait === 'daily partitions' ? rangeOfToday(site) : '',
   ReplicationNum: String(replicas),
   Buckets: String(tablets.length),
   VisibleVersion: String(VERSION),
@@ -206,7 +217,42 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
   [/^SHOW PROC '\/dbs\/1'$/, tableRows],
   [
     /^SHOW PROC '\/dbs\/1\/(\d+)\/partitions'$/,
-    ({ tables }, _, [, id]) => tables.filter((_, at) => FIRST_TABLE_ID + at === Number(id)).map(partitionRow),
+    (site, _, [, id]) =>
+      site.tables.filter((_, at) => FIRST_TABLE_ID + at === Number(id)).map(table => partitionRow(site, table)),
+  ],
+  [/^SHOW PROC '\/dbs\/1\/\d+\/partitions\/1'$/, () => [{ IndexId: '1', State: 'NORMAL' }]],
+  [
+    /^SHOW PROC '\/dbs\/1\/(\d+)\/partitions\/1\/1(?:\/(\d+))?'$/,
+    (site, _, [, id, tabletId]) =>
+      site.tables
+        .flatMap((table, at) => (FIRST_TABLE_ID + at === Number(id) ? replicaRows(site, table) : []))
+        .filter(row => tabletId === undefined || row['TabletId'] === tabletId)
+        .map(row => ({ ...row, LstFailedVersion: row['LastFailedVersion'] ?? '', IsErrorState: 'false' })),
+  ],
+  [
+    /^SHOW PROC '\/statistic\/1'$/,
+    site => {
+      const ids = site.tables
+        .flatMap(table => replicaRows(site, table))
+        .flatMap(row => (row['Status'] === 'OK' ? [] : row['TabletId']));
+      return [{ UnhealthyTablets: `[${ids.join(', ')}]`, ErrorStateTablets: '[]' }];
+    },
+  ],
+  [/^SHOW PROC '\/colocation_group'$/, colocationRows],
+  [
+    /^SHOW PROC '\/colocation_group\/1\.(\d+)'$/,
+    ({ tables }, _, [, at]) => (tables[Number(at)]?.tablets ?? []).map(ids => ({ BackendIds: ids.join(', ') })),
+  ],
+  [
+    /write_quorum.* information_schema\.tables_config/,
+    site => {
+      if (queryOnBackends(site, id => [{ id }]).length === 0) throw new SqlFailure('refused', 'Backend node not found');
+      return site.tables.map(({ name, trait }) => ({
+        TABLE_SCHEMA: 'shop',
+        TABLE_NAME: name,
+        QUORUM: trait === 'write_quorum ALL' ? 'ALL' : 'MAJORITY',
+      }));
+    },
   ],
   [
     /^ADMIN SHOW REPLICA STATUS FROM `shop`\.`(\w+)`.*?( WHERE STATUS != "OK")?$/,
@@ -227,7 +273,7 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
       ),
   ],
   [/information_schema\.(?:routine_load_jobs|pipes|materialized_views)/, site => query(site, () => [])],
-  [/^SHOW PROC '\/(?:compute_nodes|colocation_group|backends\/\d+|tasks|cluster_balance\/pending_tablets)'$/, () => []],
+  [/^SHOW PROC '\/(?:compute_nodes|backends\/\d+|tasks|cluster_balance\/pending_tablets)'$/, () => []],
   [/^SHOW (?:BACKUP|RESTORE|GLOBAL VARIABLES|VERBOSE VARIABLES)/, () => []],
 ];
 

@@ -45,9 +45,28 @@ function readResult(site: Site, table: Table): Result {
   return others.every(result => result === first) ? first : 'flaky';
 }
 
-/** The leader runs every write, and needs a majority of the replicas. */
-const writeResult = (site: Site, table: Table): Result =>
-  isLed(site) ? resultAtFrontend(site, site.leader ?? '', table, Math.floor(table.replicas / 2) + 1) : 'fails';
+/** The leader runs every write, and needs a majority of the replicas, or all of them. */
+function writeResult(site: Site, table: Table): Result {
+  const needed = table.trait === 'write_quorum ALL' ? table.replicas : Math.floor(table.replicas / 2) + 1;
+  return isLed(site) ? resultAtFrontend(site, site.leader ?? '', table, needed) : 'fails';
+}
+
+/**
+ * Returns, by table, whether it can get a new partition, as INSERT OVERWRITE, the refresh of a view and the first load of
+ * a day need one. That of a colocated table goes to the BEs of its group, and any other to BEs that the leader takes for alive.
+ */
+export function partitionResults(site: Site): Readonly<Record<string, Result>> {
+  const backends = nodesOfKind(site, 'be');
+  const works = (node: Node): boolean => isRunning(site, node) && isListedAlive(site, node);
+
+  const resultOf = ({ trait, tablets, replicas }: Table): Result => {
+    if (!canCreateTable(site, replicas)) return 'fails';
+    if (trait === 'colocated')
+      return backends.every(node => works(node) || !tablets.flat().includes(node.id)) ? 'works' : 'fails';
+    return backends.every(node => works(node) || !isListedAlive(site, node)) ? 'works' : 'flaky';
+  };
+  return Object.fromEntries(site.tables.map(table => [`shop.${table.name}`, resultOf(table)]));
+}
 
 export function clientResults(site: Site): ClientResults {
   const byTable = (resultOf: typeof readResult) =>
@@ -64,6 +83,9 @@ export function canCreateTable(site: Site, replicas: number): boolean {
 /** Returns what clients get once the cluster has noticed the death of this machine, and has had time to feel it. */
 export const resultsWithout = (site: Site, host: string): ClientResults =>
   clientResults(afterHeartbeats(withDeadMachine(site, host), 600_000));
+
+export const partitionResultsWithout = (site: Site, host: string): Readonly<Record<string, Result>> =>
+  partitionResults(afterHeartbeats(withDeadMachine(site, host), 600_000));
 
 /** A node that has just started is back once the leader has heard of it, or a command can ask it. */
 export const isBack = (site: Site, node: Node): boolean =>
