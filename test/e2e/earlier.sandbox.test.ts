@@ -105,10 +105,11 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-h
   });
 
   if (old.release === PREVIOUS_VERSION)
-    it('gets no more statements from a deploy with nothing to do than before the update', async () => {
+    it('gets only one more statement from a deploy with nothing to do than before the update: the count of tablets', async () => {
       const sent = await statementsOf(() => project.run('deploy'));
       expect(sent).toContain('SHOW BACKENDS');
-      expect(sent.length, sent.join('\n')).toBeLessThanOrEqual(idleStatements.length);
+      expect(sent).toContain("SHOW PROC '/statistic'");
+      expect(sent.length, sent.join('\n')).toBeLessThanOrEqual(idleStatements.length + 1);
     });
 
   // 0.2.0 wrote the same files for this cluster as this release.
