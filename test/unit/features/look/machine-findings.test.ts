@@ -41,9 +41,16 @@ test('a nearly full FE metadata disk is reported as a warning or an error, depen
 test('swap and huge pages are each reported once for all affected machines', () => {
   const swapping = machine([], { swap_kib: '1000', huge_pages: '[always] madvise never' });
   expect(told(swapping, swapping)).toEqual([
-    'warning swap: Swap is used on 10.0.0.11–12.',
-    'warning huge-pages: Transparent huge pages are set to always on 10.0.0.11–12.',
+    expect.stringMatching(/^warning swap: 10\.0\.0\.11 has 1 MiB of swap\. The same on 10\.0\.0\.12\./),
+    expect.stringMatching(/^warning huge-pages: .* always on 10\.0\.0\.11\. The same on 10\.0\.0\.12\./),
   ]);
+});
+
+test('swap that is in use may be switched off only if the memory can take it, as `doctor` says', () => {
+  const adviceWith = (swap_used_kib: string) =>
+    machineFindings({ '10.0.0.11': knownValue(machine([], { swap_kib: '1000', swap_used_kib })) })[0]?.todo;
+  expect(adviceWith('0')).toMatch(/^Switch swap off.*sudo swapoff -a/);
+  expect(adviceWith('900')).toMatch(/^If `free -h` shows more available memory.*sudo swapoff -a/);
 });
 
 test('differences in JVM options, limits and kernel settings are reported without showing secrets', () => {

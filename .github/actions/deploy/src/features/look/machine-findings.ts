@@ -1,7 +1,19 @@
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
-import { HUGE_PAGES_FILE } from '../../planner/conditions/hardware-and-kernel.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { CLOCK_IS_SYNCHRONISED } from '../../planner/conditions/clock.ts';
+import {
+  fixForCondition,
+  formatFixAdvice,
+  type MachineCondition,
+  type ProbedHost,
+} from '../../planner/conditions/condition.ts';
+import {
+  HAS_NO_MEMORY_KILLS,
+  HUGE_PAGES_ARE_NOT_FORCED,
+  SWAP_IS_OFF,
+} from '../../planner/conditions/hardware-and-kernel.ts';
 import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/settings/conf-values.ts';
 import type {
   InventoryByAddress,
@@ -10,6 +22,7 @@ import type {
 } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
+import { mergeSentencesAcrossHosts } from '../../report/note.ts';
 import {
   type AssessmentFinding,
   differingSettings,
@@ -27,7 +40,7 @@ export function machineFindings(machines: InventoryByAddress): AssessmentFinding
   );
   return [
     ...metadataDiskFindings(reached),
-    ...kernelFindings(reached),
+    ...conditionFindings(reached),
     ...differenceFindings(reached),
     ...noContainerFindings(reached),
   ];
@@ -43,46 +56,38 @@ const metadataDiskFindings = (reached: ReachedMachines): AssessmentFinding[] =>
     }),
   );
 
-interface KernelCheck extends Omit<AssessmentFinding, 'level'> {
-  readonly applies: (facts: SettingValues) => boolean;
-}
+/** The conditions of `doctor` whose failure can kill or stall a node, by the code of their finding. */
+const CONDITIONS: Readonly<Record<string, MachineCondition<ProbedHost>>> = {
+  'oom-kills': HAS_NO_MEMORY_KILLS,
+  swap: SWAP_IS_OFF,
+  'huge-pages': HUGE_PAGES_ARE_NOT_FORCED,
+  clock: CLOCK_IS_SYNCHRONISED,
+};
 
-/**
- * Checks for operating system conditions that can kill or stall StarRocks, according to its documentation
- * (environment_configurations.md).
- */
-const KERNEL_CHECKS: readonly KernelCheck[] = [
-  {
-    code: 'oom-kills',
-    applies: facts => !['', '?', undefined].includes(facts['last_oom_kill']),
-    text: 'The kernel killed processes to free memory',
-    todo: 'dmesg names them.',
-  },
-  {
-    code: 'swap',
-    applies: facts => Number(facts['swap_kib']) > 0,
-    text: 'Swap is used',
-    todo: 'sudo swapoff -a, and take it out of /etc/fstab.',
-  },
-  {
-    code: 'huge-pages',
-    applies: facts => facts['huge_pages']?.includes('[always]') === true,
-    text: 'Transparent huge pages are set to always',
-    todo: `echo madvise | sudo tee ${HUGE_PAGES_FILE}`,
-  },
-  {
-    code: 'clock',
-    applies: facts => facts['clock_synchronised'] === 'no',
-    text: 'The clock is not synchronised',
-    todo: 'FEs stop when clocks differ by 5 s.',
-  },
-];
+function conditionFindings(reached: ReachedMachines): AssessmentFinding[] {
+  const addresses = new Set(reached.map(([address]) => address));
+  const probedHosts = reached.map(
+    ([address, { probeFactsByName }]): ProbedHost => ({
+      host: { address },
+      probeAnswer: { machineFacts: probeFactsByName, connectResultsByTarget: {} },
+    }),
+  );
 
-const kernelFindings = (reached: ReachedMachines): AssessmentFinding[] =>
-  KERNEL_CHECKS.flatMap(({ code, applies, text, todo }) => {
-    const hosts = reached.flatMap(([address, { probeFactsByName }]) => (applies(probeFactsByName) ? [address] : []));
-    return hosts.length === 0 ? [] : [warningFinding(code, `${text} on ${addressRangeText(hosts)}.`, todo)];
+  return Object.entries(CONDITIONS).flatMap(([code, condition]) => {
+    const faults = probedHosts.flatMap(probed => {
+      const text = condition.findFault(probed);
+      return text ? { text, todo: formatFixAdvice(fixForCondition(condition, probed)) } : [];
+    });
+
+    return [...groupBy(faults, ({ todo }) => todo)].map(([todo, alike]) => {
+      const sentences = mergeSentencesAcrossHosts(
+        alike.map(({ text }) => text),
+        addresses,
+      );
+      return warningFinding(code, [...sentences, condition.whyItMatters].join(' '), todo);
+    });
   });
+}
 
 const COMPARED_FACTS = [
   'swappiness',

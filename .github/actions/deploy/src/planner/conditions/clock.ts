@@ -1,6 +1,12 @@
 import { WRONG_CLOCK } from '#compiler/health/cluster-checks.ts';
 import { machineFactsOf } from '../world/health/health-facts.ts';
-import { automaticFix, conditionFromShellProbes, fixOfHealthCheck, type MachineCondition } from './condition.ts';
+import {
+  automaticFix,
+  conditionFromShellProbes,
+  fixOfHealthCheck,
+  type MachineCondition,
+  type ProbedHost,
+} from './condition.ts';
 import { enableTimeSync } from './packages.ts';
 
 export const CLOCK_MATCHES_FRONTENDS: MachineCondition = {
@@ -20,19 +26,18 @@ function timeSyncAdvice(ntpClientState: string | undefined): string {
   return 'Install chrony or another NTP client, and start it';
 }
 
-export const CLOCK_CONDITIONS: readonly MachineCondition[] = [
-  conditionFromShellProbes({
-    name: 'clock is synchronised',
-    appliesTo: 'all',
-    checkedBefore: 'add',
-    refusalCode: null,
-    factCommands: { clock_synchronised: 'clock_synchronised' },
-    findFault: ({ clock_synchronised }, { host }) =>
-      clock_synchronised === 'no' && `No NTP client keeps the clock of ${host.address} right.`,
-    whyItMatters: 'FEs refuse each other once their clocks differ by more than 5 s.',
-    factCommandsOfFix: { ntp_client: 'ntp_client' },
-    fix: examined =>
-      automaticFix(timeSyncAdvice(examined.probeAnswer?.machineFacts['ntp_client']), enableTimeSync(examined)),
-  }),
-  CLOCK_MATCHES_FRONTENDS,
-];
+export const CLOCK_IS_SYNCHRONISED: MachineCondition<ProbedHost> = conditionFromShellProbes({
+  name: 'clock is synchronised',
+  appliesTo: 'all',
+  checkedBefore: 'add',
+  refusalCode: null,
+  factCommands: { clock_synchronised: 'clock_synchronised' },
+  findFault: ({ clock_synchronised }, { host }) =>
+    clock_synchronised === 'no' && `No NTP client keeps the clock of ${host.address} right.`,
+  whyItMatters: 'FEs refuse each other once their clocks differ by more than 5 s.',
+  factCommandsOfFix: { ntp_client: 'ntp_client' },
+  fix: examined =>
+    automaticFix(timeSyncAdvice(examined.probeAnswer?.machineFacts['ntp_client']), enableTimeSync(examined)),
+});
+
+export const CLOCK_CONDITIONS: readonly MachineCondition[] = [CLOCK_IS_SYNCHRONISED, CLOCK_MATCHES_FRONTENDS];

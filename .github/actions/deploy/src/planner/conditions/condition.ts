@@ -25,6 +25,11 @@ export interface MachineCheckInput {
   readonly files?: ReadonlyMap<string, Buffer>;
 }
 
+/** All that `look` knows of a machine, because it has no cluster.yaml. A condition that needs no more serves it too. */
+export interface ProbedHost extends Pick<MachineCheckInput, 'probeAnswer'> {
+  readonly host: Pick<CompiledHost, 'address'>;
+}
+
 interface ConditionProbeAnswer {
   /**
    * The output of each probe command, by its name in a condition's `factCommands`; '?' or missing if the machine could not
@@ -44,7 +49,7 @@ export type DeployTaskOnMachine = (typeof TASKS)[number];
 type Code = Problem['code'] | null;
 
 /** Something that must be true of a machine. `doctor`, the planner, the preflight check and `diagnose` all read it. */
-export interface MachineCondition {
+export interface MachineCondition<Input = MachineCheckInput> {
   /** The name of the check in `doctor --json`, which never changes. */
   readonly name: string;
   /** The machines to which it applies; `named`: those that cluster.yaml calls by a host name. */
@@ -52,7 +57,7 @@ export interface MachineCondition {
   /** The first task in `TASKS` before which a deploy checks the condition; null if only `doctor` checks it. */
   readonly checkedBefore: DeployTaskOnMachine | null;
   /** The code with which a deploy refuses; null if it only warns. */
-  readonly refusalCode: Code | ((examined: MachineCheckInput) => Code);
+  readonly refusalCode: Code | ((examined: Input) => Code);
   /**
    * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
    * `findFault` needs. They can use the functions of probe-facts.sh, `$address`, `$deploy_dir`, the cluster's
@@ -66,22 +71,22 @@ export interface MachineCondition {
    * Checks the condition. Returns a sentence about the fault, with the machine's address; false if the condition holds;
    * null if that is unknown.
    */
-  readonly findFault: (examined: MachineCheckInput) => string | false | null;
+  readonly findFault: (examined: Input) => string | false | null;
   /** One sentence: why it matters. */
   readonly whyItMatters: string;
-  readonly fix: ConditionFix | ((examined: MachineCheckInput) => ConditionFix);
+  readonly fix: ConditionFix | ((examined: Input) => ConditionFix);
 }
 
 /**
  * Builds a condition that judges the output of its own shell commands (`factCommands`). If an output is missing, the result is
  * unknown.
  */
-export const conditionFromShellProbes = <Fact extends string>(
-  condition: Omit<MachineCondition, 'factCommands' | 'findFault'> & {
+export const conditionFromShellProbes = <Fact extends string, Input extends ProbedHost = MachineCheckInput>(
+  condition: Omit<MachineCondition<Input>, 'factCommands' | 'findFault'> & {
     readonly factCommands: Readonly<Record<Fact, string>>;
-    readonly findFault: (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput) => string | false | null;
+    readonly findFault: (facts: Readonly<Record<Fact, string>>, examined: Input) => string | false | null;
   },
-): MachineCondition => ({
+): MachineCondition<Input> => ({
   ...condition,
   findFault: examined => {
     const facts: Readonly<Partial<Record<string, string>>> = examined.probeAnswer?.machineFacts ?? {};
@@ -93,8 +98,11 @@ export const conditionFromShellProbes = <Fact extends string>(
 
 /** Returns a check of a numeric fact. Its result is unknown if the fact is no whole number. */
 export const numericProbeCheck =
-  <Fact extends string>(fact: Fact, findFault: (value: number, examined: MachineCheckInput) => string | false) =>
-  (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput): string | false | null =>
+  <Fact extends string, Input = MachineCheckInput>(
+    fact: Fact,
+    findFault: (value: number, examined: Input) => string | false,
+  ) =>
+  (facts: Readonly<Record<Fact, string>>, examined: Input): string | false | null =>
     /^\d+$/.test(facts[fact]) ? findFault(Number(facts[fact]), examined) : null;
 
 export const taskNeedsCondition = (task: DeployTaskOnMachine, { checkedBefore }: MachineCondition): boolean =>
@@ -113,7 +121,7 @@ export interface ConditionResult extends ConditionFix {
   readonly says: string;
 }
 
-export const fixForCondition = ({ fix }: MachineCondition, examined: MachineCheckInput): ConditionFix =>
+export const fixForCondition = <Input>({ fix }: MachineCondition<Input>, examined: Input): ConditionFix =>
   typeof fix === 'function' ? fix(examined) : fix;
 
 function appliesToHost({ appliesTo }: MachineCondition, host: CompiledHost): boolean {

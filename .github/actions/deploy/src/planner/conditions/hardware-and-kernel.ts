@@ -8,6 +8,7 @@ import {
   type MachineCondition,
   manualFix,
   numericProbeCheck,
+  type ProbedHost,
   runCommandChange,
 } from './condition.ts';
 
@@ -112,6 +113,18 @@ const NUMA_NODES_HAVE_MEMORY = conditionFromShellProbes({
   fix: { todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`', command: 'numactl --hardware' },
 });
 
+export const HAS_NO_MEMORY_KILLS: MachineCondition<ProbedHost> = conditionFromShellProbes({
+  name: 'memory kills',
+  appliesTo: 'all',
+  checkedBefore: 'add',
+  refusalCode: null,
+  factCommands: { last_oom_kill: 'oom_kills | tail -n 1' },
+  findFault: ({ last_oom_kill: last }, { host }) =>
+    last !== '' && `The kernel of ${host.address} killed processes to free memory, most recently: ${last}.`,
+  whyItMatters: 'It may kill an FE or a BE next.',
+  fix: { todo: LOWER_MEMORY_HINT, command: 'sudo dmesg | grep -i "out of memory"' },
+});
+
 export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
   NUMA_NODES_HAVE_MEMORY,
   HAS_AVX2,
@@ -137,17 +150,7 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     whyItMatters: 'StarRocks recommends 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },
-  conditionFromShellProbes({
-    name: 'memory kills',
-    appliesTo: 'all',
-    checkedBefore: 'add',
-    refusalCode: null,
-    factCommands: { last_oom_kill: 'oom_kills | tail -n 1' },
-    findFault: ({ last_oom_kill: last }, { host }) =>
-      last !== '' && `The kernel of ${host.address} killed processes to free memory, most recently: ${last}.`,
-    whyItMatters: 'It may kill an FE or a BE next.',
-    fix: { todo: LOWER_MEMORY_HINT, command: 'sudo dmesg | grep -i "out of memory"' },
-  }),
+  HAS_NO_MEMORY_KILLS,
 ];
 
 export const sysctlFix = (name: string, value: string | number): ConditionFix =>
@@ -156,7 +159,7 @@ export const sysctlFix = (name: string, value: string | number): ConditionFix =>
 /** Returns the probe command that prints the value of a sysctl on a machine. */
 export const readSysctlCommand = (name: string): string => `first_line_of /proc/sys/${name.replaceAll('.', '/')}`;
 
-export const HUGE_PAGES_FILE = '/sys/kernel/mm/transparent_hugepage/enabled';
+const HUGE_PAGES_FILE = '/sys/kernel/mm/transparent_hugepage/enabled';
 /** The tmpfiles.d file from which systemd sets transparent huge pages at each boot. */
 const TMPFILES_CONF = '/etc/tmpfiles.d/starrocks.conf';
 
@@ -187,32 +190,50 @@ function sysctlCondition(
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
+export const SWAP_IS_OFF: MachineCondition<ProbedHost> = conditionFromShellProbes({
+  name: 'swap is off',
+  appliesTo: 'nodes',
+  checkedBefore: 'add',
+  refusalCode: null,
+  factCommands: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+  findFault: numericProbeCheck(
+    'swap_kib',
+    (size, { host }) => size > 0 && `${host.address} has ${Math.ceil(size / 1024)} MiB of swap.`,
+  ),
+  whyItMatters: 'A node in swap may answer so late that the cluster counts it as dead.',
+  factCommandsOfFix: { swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+  fix: ({ probeAnswer }) => {
+    const fix = automaticFix('Switch swap off, also in /etc/fstab', [
+      runCommandChange('swapoff', '-a'),
+      runCommandChange('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
+      // systemd also finds swap by itself: zram, and partitions of that type once /etc/fstab names none.
+      { kind: 'try', commandWords: ['systemctl', 'mask', 'swap.target'] },
+    ]);
+
+    // Switching swap off moves its pages into memory, which may be too small for them.
+    if (probeAnswer?.machineFacts['swap_used_kib'] === '0') return fix;
+    return manualFix({ ...fix, todo: 'If `free -h` shows more available memory than used swap, switch swap off' });
+  },
+});
+
+export const HUGE_PAGES_ARE_NOT_FORCED: MachineCondition<ProbedHost> = conditionFromShellProbes({
+  name: 'transparent huge pages',
+  appliesTo: 'nodes',
+  checkedBefore: 'add',
+  refusalCode: null,
+  factCommands: { huge_pages: `first_line_of ${HUGE_PAGES_FILE}` },
+  findFault: ({ huge_pages }, { host }) =>
+    huge_pages.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
+  whyItMatters: 'They slow down how nodes get and free memory.',
+  fix: automaticFix('Set transparent huge pages to madvise', [
+    { kind: 'write', path: TMPFILES_CONF, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
+    runCommandChange('systemd-tmpfiles', '--create', TMPFILES_CONF),
+  ]),
+});
+
 /** The conditions on kernel settings. The recommended values come from StarRocks' environment_configurations.md. */
 export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
-  conditionFromShellProbes({
-    name: 'swap is off',
-    appliesTo: 'nodes',
-    checkedBefore: 'add',
-    refusalCode: null,
-    factCommands: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
-    findFault: numericProbeCheck(
-      'swap_kib',
-      (size, { host }) => size > 0 && `${host.address} has ${Math.ceil(size / 1024)} MiB of swap.`,
-    ),
-    whyItMatters: 'A node in swap may answer so late that the cluster counts it as dead.',
-    factCommandsOfFix: { swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
-    fix: ({ probeAnswer }) => {
-      const fix = automaticFix('Switch swap off, also in /etc/fstab', [
-        runCommandChange('swapoff', '-a'),
-        runCommandChange('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
-        // systemd also finds swap by itself: zram, and partitions of that type once /etc/fstab names none.
-        { kind: 'try', commandWords: ['systemctl', 'mask', 'swap.target'] },
-      ]);
-
-      // Switching swap off moves its pages into memory, which may be too small for them.
-      return probeAnswer?.machineFacts['swap_used_kib'] === '0' ? fix : manualFix(fix);
-    },
-  }),
+  SWAP_IS_OFF,
   sysctlCondition('vm.swappiness', 'nodes', [0, 10], 'Linux may then move the memory of nodes to the disk.'),
   sysctlCondition('vm.overcommit_memory', 'be', [1, 1], 'A BE may then get no memory although some is free.'),
   {
@@ -224,20 +245,7 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
     ),
     checkedBefore: 'add',
   },
-  conditionFromShellProbes({
-    name: 'transparent huge pages',
-    appliesTo: 'nodes',
-    checkedBefore: 'add',
-    refusalCode: null,
-    factCommands: { huge_pages: `first_line_of ${HUGE_PAGES_FILE}` },
-    findFault: ({ huge_pages }, { host }) =>
-      huge_pages.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
-    whyItMatters: 'They slow down how nodes get and free memory.',
-    fix: automaticFix('Set transparent huge pages to madvise', [
-      { kind: 'write', path: TMPFILES_CONF, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
-      runCommandChange('systemd-tmpfiles', '--create', TMPFILES_CONF),
-    ]),
-  }),
+  HUGE_PAGES_ARE_NOT_FORCED,
   sysctlCondition('net.core.somaxconn', 'nodes', [1024, NO_LIMIT], 'A busy node then loses new connections.'),
   sysctlCondition(
     'net.ipv4.tcp_abort_on_overflow',

@@ -1,4 +1,4 @@
-import { type MachineChange, type MachineCheckInput, runCommandChange } from './condition.ts';
+import { type MachineChange, type MachineCheckInput, type ProbedHost, runCommandChange } from './condition.ts';
 
 /**
  * The install command of each family of distributions. The first pattern that matches ID or ID_LIKE of os-release wins.
@@ -11,13 +11,13 @@ const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\balpine\b/, ['apk', 'add']],
 ];
 
-const factOf = ({ probeAnswer }: MachineCheckInput, name: string): string => probeAnswer?.machineFacts[name] ?? '';
+const factOf = ({ probeAnswer }: ProbedHost, name: string): string => probeAnswer?.machineFacts[name] ?? '';
 
 /** Returns ID, ID_LIKE and VERSION_ID from the machine's /etc/os-release, such as `ubuntu debian 24.04`. */
-const systemOf = (examined: MachineCheckInput): string => factOf(examined, 'system');
+const systemOf = (examined: ProbedHost): string => factOf(examined, 'system');
 
 /** The repositories of these releases are gone or incomplete, and release 7 of RHEL has no dnf. */
-const hasEnded = (examined: MachineCheckInput): boolean =>
+const hasEnded = (examined: ProbedHost): boolean =>
   /^debian (?:\d|1[01])\b|\b(?:rhel|centos)\b.* [67](?:\.\d+)*$/.test(systemOf(examined).trim());
 
 export const RUNC_PROBE = { runc_package: 'rpm -q runc >/dev/null 2>&1 && echo installed' };
@@ -32,7 +32,7 @@ const UPDATE_PACKAGE_LISTS: MachineChange = { kind: 'try', commandWords: ['apt-g
  * Returns the changes that install these packages; [] if the distribution is unknown. The packages must have the same
  * names on every distribution.
  */
-export function installPackages(examined: MachineCheckInput, ...packages: readonly string[]): MachineChange[] {
+export function installPackages(examined: ProbedHost, ...packages: readonly string[]): MachineChange[] {
   const manager = MANAGERS.find(([pattern]) => pattern.test(systemOf(examined)))?.[1];
   if (manager === undefined || hasEnded(examined)) return [];
 
@@ -161,7 +161,7 @@ export function installCompose(examined: MachineCheckInput): MachineChange[] {
 }
 
 /** Returns the changes that start an NTP client. Installs chrony if there is none; Fedora's family calls it chronyd. */
-export function enableTimeSync(examined: MachineCheckInput): MachineChange[] {
+export function enableTimeSync(examined: ProbedHost): MachineChange[] {
   const client = factOf(examined, 'ntp_client');
   if (client === 'off') return [runCommandChange('timedatectl', 'set-ntp', 'true')];
 
