@@ -5,6 +5,7 @@ import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { planProblem } from '#deploy/planner/world/refusal.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { worsenedByAssessment } from '#deploy/report/outcome-by-assessment.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { commandResultSentence, failsWorkflowJob } from '#deploy/report/verdict.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
@@ -58,7 +59,7 @@ describe('while clients cannot read or write', () => {
     ['status', 1],
     ['verify', 1],
     ['drift', 2],
-    ['diagnose', 2],
+    ['diagnose', 1],
   ] as const)('%s exits with %d', (mode, code) => {
     expect(exitCodeOfReport(reportOf(mode, outage))).toBe(code);
   });
@@ -67,6 +68,17 @@ describe('while clients cannot read or write', () => {
     expect(failsWorkflowJob(reportOf('deploy', outage, WAITS_FOR_WINDOW))).toBe(true);
     expect(exitCodeOfReport(reportOf('drift', outage, WAITS_FOR_WINDOW))).toBe(2);
     expect(exitCodeOfReport(reportOf('drift', healthy, WAITS_FOR_WINDOW))).toBe(0);
+  });
+
+  it.each([
+    ['backup', { headline: 'the backup of tonight is whole' }, 'the backup of tonight is whole'],
+    ['password', { todo: 'Now put it into STARROCKS_PASSWORD.' }, 'Now put it into STARROCKS_PASSWORD.'],
+  ] as const)('%s fails, and still says what it has done', (mode, own, words) => {
+    const { assessment, ...others } = reportOf('deploy', outage, DID_A_STEP);
+    const outcome = worsenedByAssessment({ mode, outcome: 'changed', assessment });
+    const report = { ...others, ...own, mode, outcome, ...(assessment && { assessment }) };
+    expect([exitCodeOfReport(report), failsWorkflowJob(report)]).toEqual([1, true]);
+    expect(commandResultSentence(report)).toContain(words);
   });
 
   it('a stop succeeds only if the person has asked for that outage', () => {

@@ -2,6 +2,7 @@ import { withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { ProgressCallback } from '../run/converge-types.ts';
+import { withAssessmentAfterTask } from '../run/health/assess-now.ts';
 import { prepareRun, type RunInput } from '../run/prepare-run.ts';
 import { executeRun } from '../run/run.ts';
 import type { RunOptions } from '../run/run-state.ts';
@@ -47,8 +48,12 @@ async function runClusterCommand(
     case 'restore': {
       const { mode, what = '', restoreSource = '', task = 'data' } = input;
       const options = await prepareRun(input, env, onProgress, signal);
-      if (mode === 'restore') return runRestore(options, { scopeText: what, backupName: restoreSource, task });
-      return input.prove === true ? runTestRestore(options) : runBackup(options);
+      if (mode === 'backup')
+        return withAssessmentAfterTask(await (input.prove === true ? runTestRestore : runBackup)(options), options);
+
+      const report = await runRestore(options, { scopeText: what, backupName: restoreSource, task });
+      // The metadata is restored into a cluster whose FEs are stopped for that purpose.
+      return task === 'metadata' ? report : withAssessmentAfterTask(report, options);
     }
     case 'password': {
       const newPassword = (await input.getNewPassword?.()) ?? { envName: null, value: null };

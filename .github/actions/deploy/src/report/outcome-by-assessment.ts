@@ -30,9 +30,11 @@ export function worsenedByAssessment({
   // `differs` would leave the job of a deploy green. A plan keeps it, because its steps may be the cure.
   const isChange = VERB_DESCRIPTIONS[mode].kind === 'change' && dryRun !== true;
   if (isOutage && isChange && outcome === 'differs') return 'failed';
+  if (isOutage && mode === 'diagnose') return 'failed';
   if (!GOOD_OUTCOMES.includes(outcome)) return outcome;
 
-  if (isOutage) return mode === 'drift' || mode === 'diagnose' ? 'differs' : 'failed';
+  // A drift check reports every trouble as a difference, and raises the alarm by its issue.
+  if (isOutage) return mode === 'drift' ? 'differs' : 'failed';
   if (state === 'unknown' && reportsOnCluster(mode)) return 'differs';
   if (unfinished[0]?.state === 'running') return outcome;
   if (mode === 'diagnose') return verdict.length > 0 ? 'differs' : outcome;
@@ -40,4 +42,13 @@ export function worsenedByAssessment({
   // Even a deploy without a step ends such a run.
   const previewsDeploy = mode === 'plan' || (mode === 'deploy' && dryRun === true);
   return unfinished.length > 0 && (reportsOnCluster(mode) || previewsDeploy) ? 'differs' : outcome;
+}
+
+/** For `look` and `doctor`, which are no runs. @param hasFault whether their own checks have failed */
+export function outcomeOfInspection({
+  hasFault,
+  assessment,
+}: Pick<AssessedRun, 'assessment'> & { readonly hasFault: boolean }): RunOutcome {
+  if (assessment?.state === 'outage') return 'failed';
+  return hasFault ? 'differs' : 'converged';
 }

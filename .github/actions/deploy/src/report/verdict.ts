@@ -191,8 +191,13 @@ const failsOnlyByOutage = ({ mode, outcome, problems, findings, assessment }: Ru
   problems.length === 0 &&
   findings.every(({ severity }) => severity !== 'error');
 
-const sentenceAfterSteps = (report: RunReport): string =>
-  hasBegunSteps(report) ? (VERB_DESCRIPTIONS[report.mode].sentenceAfterChange ?? '') : '';
+/** The result of a backup or a new password holds in spite of the outage, and the person may have to act on it. */
+function sentenceAfterSteps(report: RunReport): string {
+  const { usesBucket, sentenceAfterChange = '' } = VERB_DESCRIPTIONS[report.mode];
+  if (usesBucket || report.mode === 'password')
+    return singleTaskResult({ ...report, outcome: hasBegunSteps(report) ? 'changed' : 'converged' }) ?? '';
+  return hasBegunSteps(report) ? sentenceAfterChange : '';
+}
 
 const firstFailingFinding = ({ findings }: Pick<RunReport, 'findings'>): Deviation | undefined =>
   findings.find(({ severity }) => severity === 'error') ?? findings.find(isBackupDeviation);

@@ -6,6 +6,7 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
+import type { Assessment } from '../../diagnose/assessment/assessment.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import {
   type CheckFix,
@@ -38,10 +39,12 @@ import {
   passedCheckLines,
   renderDoctorSummary,
 } from '../../report/doctor-report.ts';
+import { outcomeOfInspection } from '../../report/outcome-by-assessment.ts';
 import { wrapText } from '../../report/terminal-text.ts';
+import { assessNow } from '../../run/health/assess-now.ts';
 import { type MachineCheckResults, MachineExaminer } from '../../run/machines/machine-examiner.ts';
 import { SET_ROOT_PASSWORD_HINT } from '../../run/make-report.ts';
-import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
+import { prepareRun, prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { gitHubSetupSteps } from '../github-setup/commands.ts';
 import { checkOperatorsInCheckout } from '../github-setup/operator-checks.ts';
@@ -54,7 +57,7 @@ import { checkGitHubSettings } from '../github-setup/settings.ts';
 import { hideOptions, withReportOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { fixableProblems, prepareMachines } from '../prepare-machines.ts';
-import { runInputFromCliOptions, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
+import { exitCodeOfOutcome, runInputFromCliOptions, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
 
 export const DOCTOR_COMMAND: CommandDefinition = {
@@ -89,13 +92,13 @@ interface DoctorOptions extends TerminalOptions {
 
 const printLines = (lines: readonly string[]): void => void process.stdout.write(`${lines.join('\n')}\n`);
 
-const exitCodeOfChecks = (checks: readonly MachineCheck[]): number =>
-  checks.some(({ level }) => level === 'fail') ? 2 : 0;
+const exitCodeOfChecks = (checks: readonly MachineCheck[], assessment: Assessment | null = null): number =>
+  exitCodeOfOutcome(outcomeOfInspection({ hasFault: checks.some(({ level }) => level === 'fail'), assessment }));
 
 /**
  * Checks this checkout and the cluster's machines, and prints what is missing for the first deploy.
- * @returns the exit code: 0 if nothing is missing, 2 if something has to be fixed; an error that prevents the checks is
- * thrown, and gives 1
+ * @returns the exit code: 0 if nothing is missing, 2 if something has to be fixed; 1 if clients cannot read or
+ * write. An error that prevents the checks is thrown, and gives 1 too
  */
 async function doctor(options: DoctorOptions): Promise<number> {
   if (options.github === true) return printGitHubChecks(options);
@@ -103,13 +106,15 @@ async function doctor(options: DoctorOptions): Promise<number> {
   const localChecks = await checkLocalSetup(options);
   const isBlocked = localChecks.some(({ level, check }) => level === 'fail' && BLOCKING_CHECKS.has(check));
   const results = isBlocked ? null : await examineAndFix(options);
-  const remoteChecks = results === null ? [] : withClusterInCommands(machineChecks(results));
+  const assessment = results === null ? null : await assessDeployedCluster(options, results);
+  const remoteChecks =
+    results === null ? [] : withClusterInCommands([...outageChecks(assessment), ...machineChecks(results)]);
   const github = await gitHubSummary(options);
 
   const allChecks = [...localChecks, ...remoteChecks, ...github.checks];
   if (options.json === true) {
     printLines([JSON.stringify(allChecks.map(checkAsJson), null, 2)]);
-    return exitCodeOfChecks(allChecks);
+    return exitCodeOfChecks(allChecks, assessment);
   }
 
   const machineLines = results === null ? [] : [...dataFolderLines(results), ...offerToFixLines(results)];
@@ -126,7 +131,25 @@ async function doctor(options: DoctorOptions): Promise<number> {
       ...closingLines,
     ]);
   }
-  return exitCodeOfChecks(allChecks);
+  return exitCodeOfChecks(allChecks, assessment);
+}
+
+/** Returns null before the first deploy, and without the password, which `checkPassword` asks for. */
+async function assessDeployedCluster(
+  options: DoctorOptions,
+  { machines }: MachineCheckResults,
+): Promise<Assessment | null> {
+  if (machines.every(({ machine }) => machine.containers.length === 0)) return null;
+
+  const input = await runInputFromCliOptions('status', options);
+  const run = await nullOnDeployError(prepareRun(input, process.env, () => undefined, new AbortController().signal));
+  return run && assessNow(run);
+}
+
+function outageChecks(assessment: Assessment | null): DoctorCheck[] {
+  if (assessment?.state !== 'outage') return [];
+  const seen = assessment.verdict.join(' ');
+  return [{ host: 'cluster', check: 'reads and writes', level: 'fail', seen, fix: lineFix(spellCommand('diagnose')) }];
 }
 
 const dataFolderLines = ({ machines }: MachineCheckResults): string[] => {

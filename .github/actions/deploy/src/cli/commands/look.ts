@@ -10,11 +10,17 @@ import type { InventoryByAddress, RunningNode } from '../../remote/machine/obser
 import type { KnownHosts } from '../../remote/ssh/known-hosts.ts';
 import { SURVEY_LIMITS, surveyCluster } from '../../remote/starrocks/survey.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
+import { outcomeOfInspection } from '../../report/outcome-by-assessment.ts';
 import { parseFeAddress, withPasswordPrompt } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { readProjectAndUserKnownHosts } from '../host-keys.ts';
 import { addSqlAndSshLoginOptions } from '../options.ts';
-import { runClusterCommandInTerminal, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
+import {
+  exitCodeOfOutcome,
+  runClusterCommandInTerminal,
+  type TerminalOptions,
+  terminalColour,
+} from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
 
 export const LOOK_COMMAND: CommandDefinition = {
@@ -62,7 +68,7 @@ export interface InspectedCluster {
 
 /**
  * Prints one page about any StarRocks cluster, and changes nothing there.
- * @returns the exit code: 0 if everything runs, 2 if something does not
+ * @returns the exit code: 0 if everything runs, 1 if clients cannot read or write, and 2 for any other trouble
  */
 async function look(address: string, options: LookOptions): Promise<number> {
   const { cluster, machines } = await inspectCluster(address, options);
@@ -75,8 +81,10 @@ async function look(address: string, options: LookOptions): Promise<number> {
   return exitCodeOfAssessment(assessment);
 }
 
-const exitCodeOfAssessment = ({ findings, assessment: { state } }: ClusterAssessment): number =>
-  state === 'outage' || state === 'unknown' || findings.some(({ level }) => level === 'bad') ? 2 : 0;
+function exitCodeOfAssessment({ findings, assessment }: ClusterAssessment): number {
+  const hasFault = assessment.state === 'unknown' || findings.some(({ level }) => level === 'bad');
+  return exitCodeOfOutcome(outcomeOfInspection({ hasFault, assessment }));
+}
 
 /**
  * Reads a cluster's members and state from one FE, and then inspects each of its machines over SSH.

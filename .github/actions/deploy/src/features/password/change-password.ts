@@ -18,6 +18,7 @@ import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/star
 import { auditRecord, recordOfBegunTask } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
+import { withAssessmentAfterTask } from '../../run/health/assess-now.ts';
 import {
   type ClusterMachines,
   clusterMachinesForHosts,
@@ -79,7 +80,7 @@ export async function changePassword(
   const options = await prepareRun({ ...input, starrocksPassword }, env, onProgress, signal);
 
   const secrets = [...options.secrets, newPassword];
-  return runPasswordChange(
+  const report = await runPasswordChange(
     { ...options, secrets },
     {
       user,
@@ -90,6 +91,9 @@ export async function changePassword(
       typed: { old: isTyped && !env[oldVariable], new: isTyped },
     },
   );
+
+  const asOwner = { ...options.desired, cluster: withLoginOf(owner, options.desired.cluster) };
+  return withAssessmentAfterTask(report, { ...options, desired: asOwner, password: newPassword, secrets });
 }
 
 interface PasswordProgress {
