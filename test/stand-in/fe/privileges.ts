@@ -69,6 +69,7 @@ function needOf(statement: Statement, name: string): Need {
     case 'nothing':
     case 'setSession':
     case 'thinTables':
+    case 'writeQuorums':
     case 'showVolumes':
     case 'showWarehouses':
     case 'databaseNames':

@@ -29,6 +29,18 @@ export function thinTableRows(state: ClusterState, user: string, limit: number, 
   return { columns: ['TABLE_SCHEMA', 'TABLE_NAME', 'REPLICAS'], rows: rows.slice(0, limit) };
 }
 
+/** The `write_quorum` in information_schema.tables_config of each table that the user may see. */
+export function writeQuorumRows(state: ClusterState, user: string): Table {
+  needsBackend(state);
+  const rows = definedTables(state)
+    .filter(one => seesTable(state, user, one))
+    .map(({ database, table }) => {
+      const quorum = state.databases?.[database]?.[table]?.properties?.['write_quorum'];
+      return [database, table, quorum ?? 'MAJORITY'];
+    });
+  return { columns: ['TABLE_SCHEMA', 'TABLE_NAME', 'QUORUM'], rows };
+}
+
 /** Rows of information_schema.be_configs whose value is not the default. */
 export function beSettingRows(state: ClusterState, limit: number): Table {
   needsBackend(state);

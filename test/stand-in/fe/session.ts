@@ -24,7 +24,7 @@ import { NoMajority } from './replication.ts';
 import { checkRepository, repositoryRows } from './repositories.ts';
 import { checkSnapshot, restoreRows } from './restores.ts';
 import { backendRows, computeNodeRows, frontendRows, type Table, type Viewer, warehouseRows } from './rows.ts';
-import { beSettingRows, diskRows, thinTableRows } from './schema-tables.ts';
+import { beSettingRows, diskRows, thinTableRows, writeQuorumRows } from './schema-tables.ts';
 import { reachBackends } from './silence.ts';
 import { analyzing, SqlError } from './sql-error.ts';
 import { parseStatement, type Statement, SyntaxProblem } from './statement.ts';
@@ -85,6 +85,7 @@ const RUN_ON_BACKENDS: ReadonlySet<Statement['kind']> = new Set([
   'insertRow',
   'replicas',
   'thinTables',
+  'writeQuorums',
 ]);
 
 /** Runs a statement where StarRocks runs it: on this FE or on the leader. Throws SqlError. */
@@ -313,6 +314,8 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       return null;
     case 'thinTables':
       return thinTableRows(state, by.user, statement.limit, defaultReplicas(fe));
+    case 'writeQuorums':
+      return writeQuorumRows(state, by.user);
     case 'replicaStatus':
       return replicaStatusRows(state, statement);
     case 'databaseNames':

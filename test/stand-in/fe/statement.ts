@@ -32,6 +32,7 @@ export type Statement =
     }
   | { readonly kind: 'showProc'; readonly path: string }
   | { readonly kind: 'beSettings' | 'thinTables'; readonly limit: number }
+  | { readonly kind: 'writeQuorums' }
   /** `but`: the status of rows that are not wanted. */
   | {
       readonly kind: 'replicaStatus';
@@ -251,6 +252,10 @@ const grammar: readonly Rule[] = [
   [
     `SELECT TABLE_SCHEMA, TABLE_NAME, ${replicas} AS REPLICAS FROM information_schema\\.tables_config WHERE ${replicas} IN \\('1', '2'\\) AND TABLE_SCHEMA <> '_statistics_' LIMIT (\\d+)`,
     ([limit = '']) => ({ kind: 'thinTables', limit: Number(limit) }),
+  ],
+  [
+    "SELECT TABLE_SCHEMA, TABLE_NAME, IFNULL\\(get_json_string\\(PROPERTIES, '\\$\\.write_quorum'\\), 'MAJORITY'\\) AS QUORUM FROM information_schema\\.tables_config",
+    () => ({ kind: 'writeQuorums' }),
   ],
   ['CREATE DATABASE `?(\\w+)`?', ([database = '']) => ({ kind: 'createDatabase', database, if_not_exists: false })],
   [

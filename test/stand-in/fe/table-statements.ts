@@ -7,7 +7,15 @@ import { onSystem, onTable } from './privileges.ts';
 import { setReplicas } from './replicas.ts';
 import { needsBackend } from './schema-tables.ts';
 import { analyzing } from './sql-error.ts';
-import { afterNewIds, alterTables, newIds, type WrittenTable, withNextVersion, withTable } from './written-tables.ts';
+import {
+  afterNewIds,
+  alterTables,
+  newIds,
+  placed,
+  type WrittenTable,
+  withNextVersion,
+  withTable,
+} from './written-tables.ts';
 
 const named = (database?: string, name?: string) => ({ database: plain(database), table: plain(name) });
 
@@ -19,6 +27,8 @@ function existingIn(state: ClusterState, database?: string, name?: string): Writ
 
 function truncated(state: ClusterState, database?: string, name?: string): ClusterState {
   const { partition } = newIds(state);
+  // A new partition needs a BE for each replica.
+  placed(state, existingIn(state, database, name).backends.length);
   return afterNewIds(withTable(state, named(database, name), one => ({ ...one, rows: [], behind: {}, partition })));
 }
 

@@ -106,7 +106,8 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
       const { backends, rows, behind = {} } = written;
       needsNode(state);
       const chosen = aliveOf(state, backends).filter(id => !isBlacklisted(id));
-      if (state.run_mode === 'shared_nothing' && chosen.length < majorityOf(backends.length))
+      const needed = written.properties?.['write_quorum'] === 'ALL' ? backends.length : majorityOf(backends.length);
+      if (state.run_mode === 'shared_nothing' && chosen.length < needed)
         throw new SqlError('Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001');
       const away = backends.filter(id => isBlacklisted(id) || !state.backends.some(be => be.id === id && serves(be)));
       const late = backends.filter(id => away.includes(id) || behind[id] !== undefined);
@@ -242,7 +243,7 @@ function needsNode({ run_mode, backends }: ClusterState): void {
  * LocalMetastore.chosenBackendIdBySeq: a new table needs as many living BEs as it gets replicas. On object storage, it has
  * none.
  */
-function placed(state: ClusterState, replicas: number): readonly number[] {
+export function placed(state: ClusterState, replicas: number): readonly number[] {
   needsNode(state);
   const { run_mode, backends } = state;
   if (run_mode === 'shared_data') return [];

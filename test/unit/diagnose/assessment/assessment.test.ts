@@ -8,6 +8,7 @@ import {
 } from '#deploy/diagnose/assessment/assessment.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
+import type { WriteRules } from '#deploy/planner/world/replicas/write-rules.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -40,8 +41,16 @@ function loaded(desired: ClusterJson): World {
     backends: rows.backends.map(row => ({ ...row, tablet_num: 10 })),
   }));
   const tables = [tableWith('shop.orders', 3), tableWith('shop.items', 3)];
-  return { ...withTabletTotals(withTables(world, ...tables)), replicas: NOT_READ };
+  return withRules({ ...withTabletTotals(withTables(world, ...tables)), replicas: NOT_READ });
 }
+
+/** Each table of these tests has the default quorum, unless `quorums` has another one. */
+function withRules(world: World, quorums: WriteRules['quorum_by_table'] = {}, groups = {}): World {
+  const defaults = { 'shop.orders': 'MAJORITY', 'shop.items': 'MAJORITY', 'shop.log': 'MAJORITY' } as const;
+  return { ...world, write_rules: { quorum_by_table: { ...defaults, ...quorums }, backend_ids_by_group: groups } };
+}
+
+const PARTITIONS = 'INSERT OVERWRITE, refreshes of views and loads that need a new partition';
 
 const assess = (world: World, desired = three) => assessDeclaredCluster(readOnlyView(desired, world));
 const verdictOn = (world: World, desired = three): string => assess(world, desired).verdict.join(' ');
@@ -77,9 +86,9 @@ it('a healthy cluster has no verdict, and survives the loss of any machine', () 
 });
 
 describe('BEs that are down', () => {
-  it('one of three costs new tables and the reserve', () => {
+  it('one of three costs new partitions, new tables and the reserve', () => {
     expect(verdictOn(withBackendsDown(healthy, 3))).toBe(
-      'analytics takes reads and writes, but the BE on 10.0.0.3 is down. New tables with 3 replicas cannot be created. One more failure can stop the writes.',
+      `analytics takes reads and writes, but no new partitions: the BE on 10.0.0.3 is down. ${PARTITIONS} fail. New tables with 3 replicas cannot be created. One more failure can stop the writes.`,
     );
   });
 
@@ -118,7 +127,7 @@ describe('BEs that are down', () => {
     const tables = withTables(healthy, tableWith('shop.orders', 3), tableWith('shop.log', 1));
     const single = tabletOn([3], { tables: ['shop.log'], wanted_replicas: 1 });
     expect(verdictOn(withBackendsDown(withTablets(tables, tabletOn([1, 2, 3]), single), 3))).toBe(
-      'analytics cannot take writes into shop.log: the BE on 10.0.0.3 is down. Reads of shop.log fail too.',
+      `analytics cannot take writes into shop.log: the BE on 10.0.0.3 is down. Reads of shop.log fail too. ${PARTITIONS} fail for shop.orders.`,
     );
   });
 
@@ -128,6 +137,76 @@ describe('BEs that are down', () => {
 
     const lagging = tabletOn([1, 3], { flawed_backend_ids: ['10.0.0.2:9050'] });
     expect(assess(withTablets(world, lagging)).writes.failing).toEqual(['shop.orders']);
+  });
+});
+
+describe('the kinds of write', () => {
+  const oneDown = withBackendsDown(healthy, 3);
+
+  it('the verdict names the partition that is due first', () => {
+    const tables = [
+      tableWith('shop.orders', 3, { next_partition_from: '2027-02-01' }),
+      tableWith('shop.items', 3, { next_partition_from: '2027-01-06' }),
+      tableWith('shop.log', 2, { next_partition_from: '2027-01-05' }),
+    ];
+    const { verdict, new_partitions } = assess(withRules(withTables(oneDown, ...tables), { 'shop.log': 'ONE' }));
+    expect(verdict).toContain('shop.items needs a new partition for rows from 2027-01-06 on.');
+    expect(new_partitions).toMatchObject({ answer: 'partly', failing: ['shop.items', 'shop.orders'] });
+  });
+
+  it('write_quorum ALL fails with one BE down, and ONE works with two down', () => {
+    const strict = { 'shop.items': 'ALL' } as const;
+    expect(assess(withRules(oneDown, strict))).toMatchObject({ state: 'outage', writes: { failing: ['shop.items'] } });
+    expect(cellsOf(withRules(healthy, strict))).toEqual(Array(3).fill('loads may fail: shop.items'));
+
+    const twoDown = withRules(withBackendsDown(healthy, 2, 3), { 'shop.items': 'ONE' });
+    expect(assess(twoDown).writes.failing).toEqual(['shop.orders']);
+  });
+
+  it('the verdict warns of write_quorum ALL if the user does not see every table', () => {
+    const world = withTables(oneDown, tableWith('shop.orders', 3), tableWith('hr.salaries', 3));
+    expect(assess(world).verdict).toContain('Tables with write_quorum ALL, if there are any, may take no writes.');
+  });
+
+  it('a spare BE gives new partitions to all tables but those whose colocation group has the dead BE', () => {
+    const colocated = (table: string, name: string) =>
+      tableWith(table, 3, { colocation_group: { name, table_count: 1 } });
+    const tables = [tableWith('shop.orders', 3), colocated('shop.items', 'hit'), colocated('shop.log', 'spared')];
+    const idsOf = (...hosts: number[]) => hosts.map(host => `${at(host)}:9050`);
+    const world = withTables(withBackendsDown(loaded(five), 5), ...tables);
+
+    expect(verdictOn(withRules(world, {}, { hit: idsOf(3, 4, 5), spared: idsOf(1, 2, 3) }), five)).toContain(
+      `but not every new partition: the BE on 10.0.0.5 is down. ${PARTITIONS} fail for the colocated table shop.items.`,
+    );
+    expect(assess(world, five).new_partitions).toMatchObject({ failing: [], at_risk: ['shop.items', 'shop.log'] });
+  });
+
+  it('a maintenance is no trouble, but the new partitions that it stops are named', () => {
+    const desired = cluster([{}, {}, {}, { fe: null, maintenance: true }]);
+    const world = withTables(
+      withBackendsDown(loaded(cluster([{}, {}, {}, { fe: null }])), 4),
+      tableWith('shop.orders', 4),
+    );
+    expect(assess(world, desired)).toMatchObject({ state: 'warning', verdict: [], caveat: `${PARTITIONS} fail.` });
+  });
+});
+
+describe('IF IT FAILS', () => {
+  it('says that new partitions fail, unless there is a spare BE', () => {
+    expect(cellsOf(healthy)).toEqual([
+      'about 60 s without a leader, and new partitions fail',
+      'new partitions fail',
+      'new partitions fail',
+    ]);
+    expect(assess(loaded(five), five).machines.at(-1)?.if_it_fails.why).toBe('nothing stops');
+  });
+
+  it('agrees with the verdict after that failure, also for five replicas', () => {
+    const wide = withTables(loaded(five), tableWith('shop.orders', 5));
+    const [one, two] = [withBackendsDown(wide, 5), withBackendsDown(wide, 4, 5)];
+    expect(verdictOn(one, five)).not.toContain('One more failure');
+    expect(assess(two, five).writes.answer).toBe('yes');
+    expect(verdictOn(two, five)).toContain('One more failure can stop the writes.');
   });
 });
 
@@ -152,14 +231,14 @@ describe('a BE on blacklists', () => {
   });
 });
 
-it('a full disk stops the writes into the tables that have a replica there', () => {
+it('a full disk is sure to stop only new partitions, because real nodes have taken loads beyond both limits', () => {
   const [path = ''] = three.hosts[1]?.be[0]?.folders.flatMap(({ use, host }) => (use === 'storage' ? host : [])) ?? [];
   const world = withMachine(healthy, at(2), machine => ({
     ...machine,
     disks: [{ path, free_bytes: 1e9, total_bytes: 1e12, access: 'writable' }],
   }));
   expect(verdictOn(world)).toBe(
-    'analytics cannot take writes: the health check disk-full fails. INSERTs and loads fail. Reads work.',
+    `analytics may fail writes: the health check disk-full fails. Reads work. ${PARTITIONS} fail.`,
   );
 });
 

@@ -23,6 +23,7 @@ const EFFECT_STYLES: Readonly<Record<MachineFailureSeverity, TextStyle | null>> 
   loads: 'yellow',
   unknown: 'yellow',
   pause: null,
+  partitions: null,
   none: 'green',
 };
 

@@ -10,7 +10,7 @@ import { type MachineState, machineStates } from './machine-states.ts';
 import { type AssessmentFacts, allMembers, isKnownToRun, type Member, tabletHolders } from './members.ts';
 import { type MachineFailureImpact, worstImpact } from './next-failure.ts';
 import { dependsOnPlaces } from './table-effects.ts';
-import { blacklistCaveat, clientSentences, reserveSentences } from './verdict-text.ts';
+import { blacklistCaveat, clientSentences, reserveSentences, specialWriteSentences } from './verdict-text.ts';
 
 /** The state of the whole cluster, the worst first. A change that waits for its deploy does not alter it. */
 export type ClusterState =
@@ -40,13 +40,16 @@ export interface Assessment extends ClientEffects {
   readonly state: ClusterState;
   /** Sentences about the trouble, the effect on clients first; [] if there is none. */
   readonly verdict: readonly string[];
-  /** A sentence about unread facts that could hide a failure. It is no trouble by itself, and ends a verdict if there is one. */
+  /**
+   * Sentences about unread facts that could hide a failure, and about the writes that fail although no node has failed,
+   * as during a maintenance. They are no trouble by themselves, and end a verdict if there is one.
+   */
   readonly caveat?: string;
   readonly nodes: readonly NodeTally[];
   readonly machines: readonly MachineState[];
   /** The worst that the loss of one more machine would cost. */
   readonly next_failure: MachineFailureImpact;
-  /** Whether any one machine may fail. That takes every node that is not down to be seen at work. */
+  /** Whether queries, and loads into existing partitions, survive the loss of any one machine. That takes every node that is not down to be seen at work. */
   readonly survives_any_loss: boolean;
   /** The runs that have begun and not ended their work, newest first. */
   readonly unfinished: readonly UnfinishedRun[];
@@ -130,13 +133,15 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
   const servesWhileDegraded = state === 'degraded' && clients.writes.answer === 'yes';
   const reserve = servesWhileDegraded ? reserveSentences(clients, nextFailure, facts.defaultReplicas) : [];
   const ofClients = clientSentences(cluster, clients, causes, causeWithoutFault(facts));
+  const ofSpecialWrites = specialWriteSentences(facts, clients);
   const verdict = isWell
     ? sentencesOfWorkAlone(ofClients[0] ?? `${cluster}:`, work)
-    : [...ofClients, ...sentencesOfWork(work), ...reserve];
+    : [...ofClients, ...ofSpecialWrites, ...sentencesOfWork(work), ...reserve];
 
-  const caveat = facts.hasUnreadBlacklist ? blacklistCaveat(clients) : null;
+  const ofBlacklists = facts.hasUnreadBlacklist ? (blacklistCaveat(clients) ?? []) : [];
+  const caveat = (isWell ? ofSpecialWrites : []).concat(ofBlacklists).join(' ') || null;
   const isEachNodeSeen = allMembers(facts).every(({ condition }) => condition === 'up' || condition === 'down');
-  const isNextFailureHarmless = ['none', 'pause'].includes(nextFailure.severity);
+  const isNextFailureHarmless = ['none', 'partitions', 'pause'].includes(nextFailure.severity);
 
   return {
     state,
@@ -200,6 +205,7 @@ function assessUnseenCluster(view: ClusterView, work: UnfinishedWork | null): As
     verdict,
     reads: nothing,
     writes: nothing,
+    new_partitions: nothing,
     table_changes: { answer: 'no' },
   };
 }
@@ -211,6 +217,7 @@ function unknownAssessment(cluster: string, cause: string): Assessment {
     verdict: [`It is not known whether ${cluster} takes reads and writes: ${cause}.`],
     reads: ability,
     writes: ability,
+    new_partitions: ability,
     table_changes: { answer: 'unknown' },
     nodes: [],
     machines: [],
@@ -239,4 +246,11 @@ export function replicaDepthForAssessment(view: ClusterView): 'unhealthy' | 'all
   const hasTrouble = causesOfTrouble(facts).length > 0 || isEndangered(clientEffectsOf(facts).writes);
   const lacksTablets = hasTrouble && !facts.tabletTotals.known;
   return !replicas.known && (mayHaveFlaws || lacksTablets) ? 'unhealthy' : null;
+}
+
+/** Whether a BE or a replica is out of order, so that the rules of each table decide which writes fail. */
+export function dependsOnWriteRules(view: ClusterView): boolean {
+  const facts = assessmentFactsOf(view);
+  const hasFlawedReplicas = facts.replicas.known && facts.replicas.value.unhealthy.length > 0;
+  return hasFlawedReplicas || tabletHolders(facts).some(({ condition }) => condition !== 'up');
 }

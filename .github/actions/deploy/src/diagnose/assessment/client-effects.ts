@@ -1,11 +1,5 @@
-import {
-  type Access,
-  type AssessmentFacts,
-  type BackendMember,
-  countMachines,
-  tabletHolders,
-  usabilityOf,
-} from './members.ts';
+import { type Access, type AssessmentFacts, isUsedInVain, tabletHolders, usabilityOf } from './members.ts';
+import { type DuePartition, firstDuePartition, lossOfNewPartitions, newTabletJudge } from './new-partitions.ts';
 import { type Loss, lossByReplicas, type TableSet } from './table-effects.ts';
 
 /** `partly`: it fails for some tables. `unknown`: it is not known to fail, and not known to work. */
@@ -18,7 +12,10 @@ export interface ClientAbility extends Loss {
 /** Says whether clients can read, write and change tables at this moment. */
 export interface ClientEffects {
   readonly reads: ClientAbility;
+  /** Writes into partitions that exist. */
   readonly writes: ClientAbility;
+  /** INSERT OVERWRITE, refreshes of materialized views, and loads that need a new partition. */
+  readonly new_partitions: ClientAbility & { readonly due?: DuePartition };
   /** `partly`: too few BEs are left to create a table with the default number of replicas. */
   readonly table_changes: { readonly answer: ClientAnswer };
 }
@@ -47,12 +44,24 @@ export function clientEffectsOf(facts: AssessmentFacts): ClientEffects {
   return {
     reads: abilityOf(facts, 'reads'),
     writes: abilityOf(facts, 'writes'),
+    new_partitions: abilityToAddPartitions(facts),
     table_changes: { answer: answerForTableChanges(facts) },
   };
 }
 
 function abilityOf(facts: AssessmentFacts, access: Access): ClientAbility {
   const losses = [lossByFrontends(facts, access), lossByBackends(facts, access), lossByOtherTroubles(facts, access)];
+  return abilityAfter(losses, hasSeenEnough(facts) ? 'yes' : 'unknown');
+}
+
+function abilityToAddPartitions(facts: AssessmentFacts): ClientEffects['new_partitions'] {
+  const losses = [lossByFrontends(facts, 'writes'), facts.leader === 'shown' ? lossOfNewPartitions(facts) : NO_LOSS];
+  const ability = abilityAfter(losses, facts.table_replication.known ? 'yes' : 'unknown');
+  const due = firstDuePartition(facts, ability);
+  return due === null ? ability : { ...ability, due };
+}
+
+function abilityAfter(losses: readonly Loss[], answerWithoutLoss: ClientAnswer): ClientAbility {
   const failing = unionOf(losses.map(loss => loss.failing));
   const atRisk = unionOf(losses.map(loss => loss.at_risk));
   if (failing === 'all') return { answer: 'no', ...ALL_FAILING };
@@ -60,7 +69,7 @@ function abilityOf(facts: AssessmentFacts, access: Access): ClientAbility {
   const certain = new Set(failing);
   const loss = { failing, at_risk: atRisk === 'all' ? atRisk : atRisk.filter(table => !certain.has(table)) };
   if (failing.length > 0) return { answer: 'partly', ...loss };
-  return { answer: isEndangered(loss) || !hasSeenEnough(facts) ? 'unknown' : 'yes', ...loss };
+  return { answer: isEndangered(loss) ? 'unknown' : answerWithoutLoss, ...loss };
 }
 
 const unionOf = (sets: readonly TableSet[]): TableSet =>
@@ -73,7 +82,7 @@ const hasSeenEnough = (facts: AssessmentFacts): boolean => {
   return !hasUnreadBlacklist && (isOnObjectStorage || hasSeenTablets);
 };
 
-function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {
+export function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {
   const { frontends } = facts;
   if (frontends.length > 0 && frontends.every(({ condition }) => condition === 'down')) return ALL_FAILING;
 
@@ -84,16 +93,6 @@ function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {
   const takesLogins = frontends.some(({ condition }) => condition === 'up');
   return journal === 'works' && takesLogins ? NO_LOSS : ALL_AT_RISK;
 }
-
-/**
- * Whether FEs still send work to a node that may not do it. The leader shows a dead node alive for about 20 s, and
- * meanwhile some queries and loads hang or fail.
- */
-const isUsedInVain = (backend: BackendMember, access: Access): boolean =>
-  backend.condition !== 'up' &&
-  backend.condition !== 'blacklisted' &&
-  backend.row?.alive === true &&
-  backend.blacklistedFor[access] !== 'yes';
 
 function lossByBackends(facts: AssessmentFacts, access: Access): Loss {
   const { backends, isOnObjectStorage, leader } = facts;
@@ -140,19 +139,6 @@ function answerForTableChanges(facts: AssessmentFacts): ClientAnswer {
   if (journal.failing === 'all') return 'no';
   if (isEndangered(journal)) return 'unknown';
 
-  // StarRocks places a new tablet on BEs that are alive, blacklisted or not, and never on one that drains.
-  const needed = facts.isOnObjectStorage ? 1 : facts.defaultReplicas;
-  const candidates = facts.backends.filter(
-    ({ kind, row, condition }) =>
-      (facts.isOnObjectStorage || kind === 'BE') &&
-      row?.alive === true &&
-      !row.system_decommissioned &&
-      condition !== 'down',
-  );
-  if (countMachines(candidates) < needed) return 'partly';
-
-  const isSure =
-    !facts.backends.some(backend => isUsedInVain(backend, 'writes')) &&
-    candidates.every(({ fullDisks }) => fullDisks === 'none');
-  return isSure ? 'yes' : 'unknown';
+  const fate = newTabletJudge(facts)(facts.defaultReplicas);
+  return ({ works: 'yes', 'may fail': 'unknown', fails: 'partly' } as const)[fate];
 }

@@ -27,6 +27,7 @@ import { frontendAtOtherPort } from '../../planner/world/nodes/other-port.ts';
 import { dataFoldersOf, servicePlacementsOf } from '../../planner/world/nodes/placement.ts';
 import { Quorum, quorumOf, type Voter } from '../../planner/world/nodes/quorum.ts';
 import { deployMarkerOfOtherCluster, undeclaredMembers } from '../../planner/world/nodes/unmatched-members.ts';
+import { UNSEEN_WRITE_RULES } from '../../planner/world/replicas/write-rules.ts';
 import { errorAnswerOf, findNodeContainer } from '../../planner/world/world.ts';
 import {
   type AssessmentFacts,
@@ -71,6 +72,7 @@ export function assessmentFactsOf(view: ClusterView): AssessmentFacts {
     defaultReplicas: desired.default_replication_num,
     replicas: world.replicas,
     table_replication: world.table_replication,
+    write_rules: world.write_rules ?? UNSEEN_WRITE_RULES,
     tabletTotals: world.tablet_health?.totals ?? NOT_READ,
     unreadableTables: troubles?.known === true ? Object.keys(troubles.value.unreadable) : [],
     hasUnreadBlacklist:

@@ -4,6 +4,7 @@ import type { HealthFinding } from '../../planner/world/health/cluster-health.ts
 import type { Quorum } from '../../planner/world/nodes/quorum.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { TabletTotals } from '../../planner/world/replicas/replica-map.ts';
+import type { WriteRules } from '../../planner/world/replicas/write-rules.ts';
 import type { World } from '../../planner/world/world.ts';
 
 export type Access = 'reads' | 'writes';
@@ -46,7 +47,7 @@ export interface BackendMember extends MemberBase {
   readonly row: BackendRow | null;
   /** Any FE plans queries, and only the leader plans writes. Each goes by its own blacklist. */
   readonly blacklistedFor: Readonly<Record<Access, 'no' | 'maybe' | 'yes'>>;
-  /** StarRocks refuses a load into a tablet with a replica on a full disk. */
+  /** The disks that are beyond a limit of the BE or of the leader. They get no new tablets. */
   readonly fullDisks: 'none' | 'some' | 'all';
 }
 
@@ -61,6 +62,7 @@ export interface AssessmentFacts extends Pick<World, 'replicas' | 'table_replica
   readonly isOnObjectStorage: boolean;
   /** `default_replication_num` */
   readonly defaultReplicas: number;
+  readonly write_rules: WriteRules;
   readonly tabletTotals: KnownOrUnknown<TabletTotals>;
   /** The tables in which the health checks have found a tablet without a readable replica. */
   readonly unreadableTables: readonly string[];
@@ -85,6 +87,16 @@ export function usabilityOf(
   const works = condition === 'up' || condition === 'blacklisted';
   return works && blacklistedFor[access] === 'no' ? 'usable' : 'doubtful';
 }
+
+/**
+ * Whether FEs still send work to a node that may not do it. The leader shows a dead node alive for about 20 s, and
+ * meanwhile some queries and loads hang or fail.
+ */
+export const isUsedInVain = (backend: BackendMember, access: Access): boolean =>
+  backend.condition !== 'up' &&
+  backend.condition !== 'blacklisted' &&
+  backend.row?.alive === true &&
+  backend.blacklistedFor[access] !== 'yes';
 
 /** The entry for one BE in the blacklist of an FE that may serve clients. */
 export interface BlacklistReading {

@@ -1,14 +1,32 @@
+import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { Quorum } from '../../planner/world/nodes/quorum.ts';
-import { countTabletsIn, tablesWithAtMostReplicas } from '../../planner/world/replicas/replica-map.ts';
-import { type ClientEffects, countUnhealthyUserTablets, isEmptyTableSet, journalState } from './client-effects.ts';
-import { type AssessmentFacts, allMembers, countMachines, tabletHolders, usabilityOf } from './members.ts';
+import { countTabletsIn, qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
+import {
+  type ClientEffects,
+  clientEffectsOf,
+  countUnhealthyUserTablets,
+  isEmptyTableSet,
+  isEndangered,
+  journalState,
+  lossByFrontends,
+} from './client-effects.ts';
+import {
+  type AssessmentFacts,
+  allMembers,
+  type BackendMember,
+  isUsedInVain,
+  tabletHolders,
+  usabilityOf,
+} from './members.ts';
+import type { Loss } from './table-effects.ts';
 
 /**
  * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go
- * on, and loads into some tables fail. `pause`: the cluster elects a leader first. `unknown`: the cost is not known.
+ * on, and loads into some tables fail. `unknown`: the cost is not known. `pause`: the cluster elects a leader first.
+ * `partitions`: only writes that need a new partition fail.
  */
-export type MachineFailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
+export type MachineFailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'partitions' | 'none';
 
 export interface MachineFailureImpact {
   readonly severity: MachineFailureSeverity;
@@ -16,7 +34,7 @@ export interface MachineFailureImpact {
   readonly why: string;
 }
 
-const WORST_FIRST: readonly MachineFailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
+const WORST_FIRST: readonly MachineFailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'partitions', 'none'];
 
 export const worstImpact = (impacts: readonly MachineFailureImpact[]): MachineFailureImpact =>
   impacts.toSorted((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity))[0] ?? {
@@ -44,34 +62,60 @@ export function impactIfMachineFails(
     return notKnown(frontends.includes('up') ? 'no FE shows a leader' : 'no FE answers');
   }
 
-  const ofFrontends = [...effectOnFrontends(address, facts), ...effectOfOtherBlacklists(address, facts)];
-  const ofBackends = effectOnBackends(address, facts);
-  const worst = worstImpact([
-    ...ofFrontends,
-    ...(isEmptyTableSet(now.writes.failing) ? [] : [{ severity: 'loads', why: 'writes fail even now' } as const]),
-    ...ofBackends,
-  ]);
+  const rest = withMachineDown(facts, address);
+  const ofFrontends = effectOnFrontends(address, facts, rest);
+  const ofBackends = effectOnBackends(address, facts, rest);
+  const impacts = [...ofFrontends, ...effectOfOtherBlacklists(address, facts), ...ofBackends];
+  const worst = worstImpact(impacts);
+  if (worst.severity === 'outage') return worst;
+  if (!isEmptyTableSet(now.writes.failing)) return { severity: 'loads', why: 'writes fail even now' };
 
-  // "Loads may fail" says that queries go on, which takes a quorum and a replica.
-  const doubt = [...ofFrontends, ...ofBackends].find(({ severity }) => severity === 'unknown');
-  return worst.severity === 'loads' && isEmptyTableSet(now.writes.failing) ? (doubt ?? worst) : worst;
+  // Each milder effect says that queries go on, which takes a quorum and a replica.
+  const doubt = impacts.find(({ severity }) => severity === 'unknown');
+  const ofPartitions = impacts.find(({ severity }) => severity === 'partitions');
+  if (worst.severity === 'pause' && ofPartitions !== undefined)
+    return { ...worst, why: `${worst.why}, and ${ofPartitions.why}` };
+  return doubt ?? worst;
 }
 
-function effectOnFrontends(address: string, { quorum, frontends }: AssessmentFacts): MachineFailureImpact[] {
-  const isLeader = frontends.some(frontend => frontend.address === address && frontend.role === 'LEADER');
-  if (!isLeader && quorum.votersWith('possible').every(voter => voter.address !== address)) return [];
-  if (quorum.voters.length === 1) return [{ severity: 'outage', why: 'outage: no other FE can lead' }];
+/**
+ * Returns the facts once the cluster has noticed the death of this machine, and has elected a leader if it can. They
+ * leave out the troubles on which that death has no effect, and the places of healthy replicas: StarRocks moves those
+ * for balance at any time.
+ */
+function withMachineDown(facts: AssessmentFacts, address: string): AssessmentFacts {
+  const { frontends, backends, quorum, replicas } = facts;
+  const backendAfter = (backend: BackendMember): BackendMember =>
+    backend.address === address
+      ? { ...backend, condition: 'down', row: backend.row && { ...backend.row, alive: false } }
+      : { ...backend, fullDisks: 'none' };
 
-  const rest = new Quorum(
-    quorum.source,
-    quorum.voters.map(voter => (voter.address === address ? { ...voter, vote: 'none' } : voter)),
-  );
-  if (!rest.holdsWith('possible')) {
-    const left = rest.votersWith('possible').length;
-    return [{ severity: 'outage', why: `outage: ${left} of ${rest.voters.length} voting FEs left` }];
+  return {
+    ...facts,
+    frontends: frontends.map(fe => (fe.address === address ? { ...fe, condition: 'down', role: 'FOLLOWER' } : fe)),
+    backends: backends.map(backendAfter),
+    quorum: new Quorum(
+      quorum.source,
+      quorum.voters.map(voter => (voter.address === address ? { ...voter, vote: 'none' } : voter)),
+    ),
+    replicas: mapKnown(replicas, map => ({ ...map, healthy: NOT_READ })),
+    health: [],
+    proxies: 'up',
+  };
+}
+
+function effectOnFrontends(address: string, facts: AssessmentFacts, rest: AssessmentFacts): MachineFailureImpact[] {
+  const { quorum } = rest;
+  const journal = journalState(rest);
+  if (journal === 'stopped') {
+    const left = `${quorum.votersWith('possible').length} of ${quorum.voters.length} voting FEs left`;
+    return [{ severity: 'outage', why: `outage: ${quorum.voters.length === 1 ? 'no other FE can lead' : left}` }];
   }
-  if (!rest.holdsWith('serving')) return [notKnown('an FE may be down')];
+  if (journal === 'unknown') return [notKnown('an FE may be down')];
+  if (rest.frontends.every(({ condition }) => condition !== 'up')) return [notKnown('no login at an FE')];
+
   // A machine that fails closes no connection, so the followers first wait for `bdbje_heartbeat_timeout_second`.
+  const isLeader = facts.frontends.some(frontend => frontend.address === address && frontend.role === 'LEADER');
   return isLeader ? [{ severity: 'pause', why: 'about 60 s without a leader' }] : [];
 }
 
@@ -86,7 +130,7 @@ function effectOfOtherBlacklists(address: string, facts: AssessmentFacts): Machi
   return differ ? [notKnown('blacklists differ')] : [];
 }
 
-function effectOnBackends(address: string, facts: AssessmentFacts): MachineFailureImpact[] {
+function effectOnBackends(address: string, facts: AssessmentFacts, rest: AssessmentFacts): MachineFailureImpact[] {
   const inUse = facts.backends.filter(backend => usabilityOf(backend, 'reads') !== 'out');
   const ownBackends = inUse.filter(backend => backend.address === address);
   if (ownBackends.length === 0) return [];
@@ -95,47 +139,60 @@ function effectOnBackends(address: string, facts: AssessmentFacts): MachineFailu
   const kind = ownBackends.some(backend => backend.kind === 'BE') ? 'BE' : 'CN';
   const others = inUse.filter(backend => backend.address !== address && (kind === 'CN' || backend.kind === 'BE'));
   if (others.length === 0) return [{ severity: 'outage', why: `outage: no other ${kind}s run` }];
-  if (others.every(backend => usabilityOf(backend) !== 'usable')) return [notKnown(`a ${kind} may be down`)];
+
+  const mayLackAnother =
+    others.every(backend => usabilityOf(backend) !== 'usable') ||
+    others.some(backend => isUsedInVain(backend, 'reads'));
+  if (mayLackAnother) return [notKnown(`a ${kind} may be down`)];
 
   const holdsTablets = tabletHolders(facts).some(backend => ownBackends.includes(backend));
   if (holdsTablets && !facts.table_replication.known) return [notKnown('tables not seen')];
-  return holdsTablets ? [...effectOnLowReplicaTables(facts), ...effectOnWeakenedTablets(address, facts)] : [];
+
+  // A doubt about the FEs puts every table at risk, which says nothing about the BEs.
+  if (isEndangered(lossByFrontends(rest, 'writes'))) return [];
+
+  const { reads, writes, new_partitions } = clientEffectsOf(rest);
+  const ofPartitions = facts.table_replication.known ? effectOnPartitions(new_partitions) : [];
+  if (!holdsTablets) return ofPartitions;
+
+  const lost = lostBackends(facts, address);
+  const effect = (severity: MachineFailureSeverity, words: string, loss: Loss): MachineFailureImpact[] => {
+    const detail = isEndangered(loss) ? describeLoss(facts, lost, loss) : '';
+    return detail === '' ? [] : [{ severity, why: `${words}: ${detail}` }];
+  };
+  return [
+    ...effect('outage', 'outage possible', reads),
+    ...effect('loads', 'loads may fail', writes),
+    ...ofPartitions,
+    ...doubtsAboutReplicas(facts, lost),
+  ];
 }
 
-/** Any BE may hold the only replica of a tablet, because StarRocks moves replicas for balance at any time. */
-function effectOnLowReplicaTables({ table_replication }: AssessmentFacts): MachineFailureImpact[] {
-  const tables = table_replication.known ? table_replication.value : [];
-
-  const withOneReplica = abbreviateList(tablesWithAtMostReplicas(tables, 1), 1);
-  if (withOneReplica) return [{ severity: 'outage', why: `outage possible: ${withOneReplica}` }];
-
-  const withTwoReplicas = abbreviateList(tablesWithAtMostReplicas(tables, 2), 1);
-  return withTwoReplicas ? [{ severity: 'loads', why: `loads may fail: ${withTwoReplicas}` }] : [];
+function effectOnPartitions({ failing, at_risk }: Loss): MachineFailureImpact[] {
+  if (failing === 'all') return [{ severity: 'partitions', why: 'new partitions fail' }];
+  return isEndangered({ failing, at_risk }) ? [{ severity: 'partitions', why: 'some new partitions may fail' }] : [];
 }
 
-/**
- * Estimates the cost while some tablets lack a replica, from the other machines with a BE that is out. Such a BE counts
- * until it has no tablet left, because StarRocks calls its tablets healthy for 15 minutes.
- */
-function effectOnWeakenedTablets(address: string, facts: AssessmentFacts): MachineFailureImpact[] {
-  const { table_replication, tabletTotals, replicas, backends } = facts;
-  const others = tabletHolders(facts).filter(backend => backend.address !== address);
-  const out = others.filter(backend => usabilityOf(backend) === 'out' || backend.condition === 'blacklisted');
-  const doubtful = others.filter(backend => usabilityOf(backend) === 'doubtful' && !out.includes(backend));
-  if (doubtful.length > 0) return [notKnown('a BE may be down')];
+/** Such a BE counts until it has no tablet left, because StarRocks calls its tablets healthy for 15 minutes. */
+const lostBackends = (facts: AssessmentFacts, exceptAt: string): BackendMember[] =>
+  tabletHolders(facts).filter(backend => backend.address !== exceptAt && usabilityOf(backend, 'reads') !== 'usable');
 
-  const unreadBlacklists = facts.hasUnreadBlacklist ? [notKnown('blacklists not seen')] : [];
-  if (out.length > 0) {
-    const fewestReplicas =
-      table_replication.known && tablesWithAtMostReplicas(table_replication.value, 2).length > 0 ? 2 : 3;
-    const state = out.every(({ condition }) => condition === 'down') ? 'down' : 'not in use';
-    const reason = out.length === 1 ? `a BE is ${state}` : `${out.length} BEs are ${state}`;
-    return countMachines(out) + 1 >= fewestReplicas
-      ? [{ severity: 'outage', why: `outage possible: ${reason}` }]
-      : [{ severity: 'loads', why: `loads may fail: ${reason}` }, ...unreadBlacklists];
-  }
+/** Names the tables that suffer. If all do because other BEs are lost already, it names these. '' if there is no table. */
+function describeLoss({ table_replication }: AssessmentFacts, lost: readonly BackendMember[], loss: Loss): string {
+  const { failing, at_risk } = loss;
+  if (failing !== 'all' && at_risk !== 'all') return abbreviateList([...failing, ...at_risk].sort(), 1);
+  if (lost.length === 0)
+    return abbreviateList(table_replication.known ? table_replication.value.map(qualifiedTableName) : [], 1);
 
-  if (facts.hasUnreadBlacklist) return unreadBlacklists;
+  const state = lost.every(({ condition }) => condition === 'down') ? 'down' : 'not in use';
+  return lost.length === 1 ? `a BE is ${state}` : `${lost.length} BEs are ${state}`;
+}
+
+function doubtsAboutReplicas(facts: AssessmentFacts, lost: readonly BackendMember[]): MachineFailureImpact[] {
+  const { tabletTotals, replicas, backends } = facts;
+  if (facts.hasUnreadBlacklist) return [notKnown('blacklists not seen')];
+  // The tablets of a lost BE are unhealthy, and the effect has counted them.
+  if (lost.length > 0) return [];
   if (!tabletTotals.known) return [notKnown('replicas not seen')];
 
   const flawed = replicas.known ? replicas.value.unhealthy.filter(({ is_internal }) => !is_internal) : [];

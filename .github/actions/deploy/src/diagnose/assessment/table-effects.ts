@@ -1,9 +1,18 @@
 /*
- * A query needs one complete replica of each tablet on a BE that the FE uses. A write needs more than half of the replicas
- * that the tablet should have (write_quorum MAJORITY), and no replica on a full disk.
+ * A query needs one complete replica of each tablet on a BE that the FE uses. A write needs as many as the table's
+ * `write_quorum` says: by default, more than half of the replicas that the tablet should have.
+ *
+ * A full disk only puts writes at risk. The BE's limits refuse no INSERT, and the leader's limits refuse one only if the
+ * leader has a map of that BE's disks, which it lacks for a BE that has joined under it (Backend.updateDisks).
  */
-import { majority } from '../../planner/world/nodes/member-rows.ts';
-import { qualifiedTableName, type TabletGroup } from '../../planner/world/replicas/replica-map.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { memoize } from '../../planner/world/memoize.ts';
+import {
+  qualifiedTableName,
+  type TableReplication,
+  type TabletGroup,
+} from '../../planner/world/replicas/replica-map.ts';
+import { replicasForWrite, type WriteQuorum, type WriteRules } from '../../planner/world/replicas/write-rules.ts';
 import {
   type Access,
   type AssessmentFacts,
@@ -22,7 +31,14 @@ export interface Loss {
   readonly at_risk: TableSet;
 }
 
-type Fate = 'works' | 'may fail' | 'fails';
+export type Fate = 'works' | 'may fail' | 'fails';
+
+/** What a statement needs of a tablet. */
+interface Demand {
+  readonly access: Access;
+  readonly replicas: number;
+  readonly quorum: WriteQuorum;
+}
 
 interface Judgement {
   readonly tables: readonly string[];
@@ -35,12 +51,14 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const groups = knownGroups(facts);
   const byCounts = judgeTablesByCounts(facts, access);
   // A table that nobody has listed may have a single replica.
-  const areUnlistedAtRisk = !table_replication.known && fateByCounts(facts, access, 1) !== 'works';
+  const areUnlistedAtRisk =
+    !table_replication.known && fateByCounts(facts, { access, replicas: 1, quorum: 'MAJORITY' }) !== 'works';
 
   if (byCounts.length === 0 && groups.length === 0 && unreadableTables.length === 0) {
     // In a cluster without tables, one with the default number of replicas stands for them, if the BEs can hold that.
     const registered = facts.backends.filter(({ kind, row }) => kind === 'BE' && row !== null);
-    const fate = fateByCounts(facts, access, Math.min(facts.defaultReplicas, countMachines(registered)));
+    const count = Math.min(facts.defaultReplicas, countMachines(registered));
+    const fate = fateByCounts(facts, { access, replicas: count, quorum: 'MAJORITY' });
     if (fate === 'fails' && table_replication.known) return { failing: 'all', at_risk: [] };
     return { failing: [], at_risk: fate !== 'works' || areUnlistedAtRisk ? 'all' : [] };
   }
@@ -49,9 +67,17 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const backendsById = new Map(facts.backends.map(backend => [backend.row?.id, backend]));
   const judgements: Judgement[] = [
     ...byCounts.filter(({ fate }) => !knowsAllPlaces || fate !== 'may fail'),
-    ...groups.map(group => ({ tables: group.tables, fate: fateOfGroup(group, access, backendsById) })),
+    ...groups.flatMap(group =>
+      [...groupBy(group.tables, table => quorumOfTable(facts.write_rules, table))].map(([quorum, tables]) => ({
+        tables,
+        fate: fateOfGroup(group, { access, replicas: group.wanted_replicas, quorum }, backendsById),
+      })),
+    ),
     { tables: unreadableTables, fate: 'fails' },
   ];
+  if (judgements.every(({ tables, fate }) => fate === 'works' || tables.length === 0))
+    return { failing: [], at_risk: areUnlistedAtRisk && !knowsAllPlaces ? 'all' : [] };
+
   const tablesWith = (...fates: readonly Fate[]): Set<string> =>
     new Set(judgements.flatMap(({ tables, fate }) => (fates.includes(fate) ? tables : [])));
 
@@ -64,10 +90,13 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
 }
 
 /** Whether the numbers of BEs and replicas leave the fate of a table open, so that only the replicas' places decide it. */
-export const dependsOnPlaces = (facts: AssessmentFacts): boolean =>
-  (['reads', 'writes'] as const).some(access =>
-    judgeTablesByCounts(facts, access).some(({ fate }) => fate === 'may fail'),
+export function dependsOnPlaces(facts: AssessmentFacts): boolean {
+  // No place makes a write certain beside a full disk, and reading them all would only delay that news.
+  const withRoom = { ...facts, backends: facts.backends.map(backend => ({ ...backend, fullDisks: 'none' }) as const) };
+  return (['reads', 'writes'] as const).some(access =>
+    judgeTablesByCounts(withRoom, access).some(({ fate }) => fate === 'may fail'),
   );
+}
 
 function knownGroups({ replicas }: AssessmentFacts): TabletGroup[] {
   if (!replicas.known) return [];
@@ -75,49 +104,71 @@ function knownGroups({ replicas }: AssessmentFacts): TabletGroup[] {
   return [...unhealthy, ...(healthy.known ? healthy.value : [])].filter(({ is_internal }) => !is_internal);
 }
 
-const replicasNeeded = (access: Access, wantedReplicas: number): number =>
-  access === 'reads' ? 1 : majority(wantedReplicas);
+/** The verdict says so if it rests on this default. */
+const quorumOfTable = ({ quorum_by_table }: WriteRules, table: string): WriteQuorum =>
+  quorum_by_table[table] ?? 'MAJORITY';
+
+/** Whether a BE is lost to writes, and a table whose `write_quorum` was not seen may need it. */
+export const mayMissWriteQuorumAll = (facts: AssessmentFacts): boolean =>
+  facts.table_replication.known &&
+  tabletHolders(facts).some(backend => usabilityOf(backend) === 'out') &&
+  facts.table_replication.value.some(table => !(qualifiedTableName(table) in facts.write_rules.quorum_by_table));
+
+const replicasNeeded = ({ access, replicas, quorum }: Demand): number =>
+  access === 'reads' ? 1 : replicasForWrite(quorum, replicas);
 
 function fateOfGroup(
   group: TabletGroup,
-  access: Access,
+  demand: Demand,
   backendsById: ReadonlyMap<string | undefined, BackendMember>,
 ): Fate {
+  const { access } = demand;
   const holders = group.complete_backend_ids
     .flatMap(id => backendsById.get(id) ?? [])
     .filter(backend => usabilityOf(backend, access) !== 'out');
-  const usable = holders.filter(backend => usabilityOf(backend, access) === 'usable');
-  const needed = replicasNeeded(access, group.wanted_replicas);
-  const isWrite = access === 'writes';
+  const needed = replicasNeeded(demand);
+  if (holders.length < needed) return 'fails';
 
-  if (holders.length < needed || (isWrite && usable.some(({ fullDisks }) => fullDisks === 'all'))) return 'fails';
-  const mayMeetFullDisk = isWrite && holders.some(({ fullDisks }) => fullDisks !== 'none');
+  const usable = holders.filter(backend => usabilityOf(backend, access) === 'usable');
+  const mayMeetFullDisk = access === 'writes' && holders.some(({ fullDisks }) => fullDisks !== 'none');
   return usable.length < needed || mayMeetFullDisk ? 'may fail' : 'works';
 }
 
+/** Sorts the tables by what they need, once for all the machines whose failure is judged. */
+const classesOfTables = memoize((rules: WriteRules) =>
+  memoize((tables: readonly TableReplication[]) => {
+    const entries = tables.flatMap(table => {
+      const name = qualifiedTableName(table);
+      const counts = new Set([table.fewest_replicas, table.most_replicas]);
+      return [...counts].map(replicas => ({ name, replicas, quorum: quorumOfTable(rules, name) }));
+    });
+
+    const classes = groupBy(entries, ({ replicas, quorum }) => `${replicas} ${quorum}`);
+    return [...classes.values()].map(members => {
+      const [{ replicas, quorum }] = members;
+      return { replicas, quorum, tables: members.map(({ name }) => name) };
+    });
+  }),
+);
+
 function judgeTablesByCounts(facts: AssessmentFacts, access: Access): Judgement[] {
-  const tables = facts.table_replication.known ? facts.table_replication.value : [];
-  const counts = new Set(tables.flatMap(({ fewest_replicas, most_replicas }) => [fewest_replicas, most_replicas]));
-  return [...counts].map(count => ({
-    tables: tables
-      .filter(table => table.fewest_replicas === count || table.most_replicas === count)
-      .map(qualifiedTableName),
-    fate: fateByCounts(facts, access, count),
+  if (!facts.table_replication.known) return [];
+  return classesOfTables(facts.write_rules)(facts.table_replication.value).map(({ tables, ...needs }) => ({
+    tables,
+    fate: fateByCounts(facts, { access, ...needs }),
   }));
 }
 
-/** Judges a tablet with this many complete replicas, which may be on any of the BEs. */
-function fateByCounts(facts: AssessmentFacts, access: Access, replicas: number): Fate {
-  const needed = replicasNeeded(access, replicas);
+/** Judges a tablet whose replicas are all complete, and may be on any of the BEs. */
+function fateByCounts(facts: AssessmentFacts, demand: Demand): Fate {
+  const { access, replicas } = demand;
+  const needed = replicasNeeded(demand);
   const notOut = facts.backends.filter(backend => backend.kind === 'BE' && usabilityOf(backend, access) !== 'out');
   if (countMachines(notOut) < needed) return 'fails';
 
   const holders = tabletHolders(facts);
-  const full = holders.filter(backend => backend.fullDisks !== 'none' && usabilityOf(backend, access) !== 'out');
-  if (access === 'writes' && full.length > 0) {
-    const isOnEachHolder = holders.length <= replicas;
-    return isOnEachHolder && full.some(({ fullDisks }) => fullDisks === 'all') ? 'fails' : 'may fail';
-  }
+  const hasFullDisk = holders.some(backend => backend.fullDisks !== 'none' && usabilityOf(backend, access) !== 'out');
+  if (access === 'writes' && hasFullDisk) return 'may fail';
 
   const unusable = holders.filter(backend => usabilityOf(backend, access) !== 'usable');
   return replicas - countMachines(unusable) >= needed ? 'works' : 'may fail';

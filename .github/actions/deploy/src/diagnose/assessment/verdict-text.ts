@@ -1,8 +1,10 @@
 /** The sentences with which every command begins in trouble. The effect on clients comes first. */
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
 import { type ClientEffects, isEmptyTableSet, isEndangered } from './client-effects.ts';
+import type { AssessmentFacts } from './members.ts';
 import type { MachineFailureImpact } from './next-failure.ts';
-import type { Loss, TableSet } from './table-effects.ts';
+import { type Loss, mayMissWriteQuorumAll, type TableSet } from './table-effects.ts';
 
 const MAX_NAMED_TABLES = 2;
 
@@ -12,10 +14,12 @@ const onlyFor = (preposition: string, tables: TableSet): string =>
 const joinClauses = (clauses: readonly string[]): string =>
   clauses.length < 2 ? clauses.join('') : `${clauses.slice(0, -1).join(', ')}, and ${clauses.at(-1)}`;
 
+const LACK_OF_PARTITIONS = { no: 'no new partitions: ', partly: 'not every new partition: ', unknown: '', yes: '' };
+
 /** Says what clients can do, and why. The first sentence has the worst of it. */
 export function clientSentences(
   cluster: string,
-  { reads, writes }: ClientEffects,
+  { reads, writes, new_partitions }: ClientEffects,
   causes: readonly string[],
   otherCause: string,
 ): string[] {
@@ -23,7 +27,8 @@ export function clientSentences(
   if (!isEndangered(reads) && !isEndangered(writes)) {
     const isSeen = reads.answer === 'yes' && writes.answer === 'yes';
     if (cause === '') return isSeen ? [`${cluster} takes reads and writes.`] : [];
-    return [isSeen ? `${cluster} takes reads and writes, but ${cause}.` : `${cluster} is degraded: ${cause}.`];
+    if (!isSeen) return [`${cluster} is degraded: ${cause}.`];
+    return [`${cluster} takes reads and writes, but ${LACK_OF_PARTITIONS[new_partitions.answer]}${cause}.`];
   }
 
   const because = `: ${cause || otherCause}.`;
@@ -41,6 +46,34 @@ export function clientSentences(
 
   if (reads.at_risk === 'all') return [`${cluster} may fail reads and writes${because}`];
   return [`${cluster} may fail writes${onlyFor('into', writes.at_risk)}${because}`, ...ofReads];
+}
+
+/** Names the kinds of write that fail while an ordinary load works. Returns [] if no write is known to work. */
+export function specialWriteSentences(facts: AssessmentFacts, { writes, new_partitions }: ClientEffects): string[] {
+  const { failing, at_risk, due } = new_partitions;
+  const isAllInDoubt = writes.at_risk === 'all';
+  if (writes.failing === 'all' || (isAllInDoubt && isEmptyTableSet(failing))) return [];
+
+  const kinds = 'INSERT OVERWRITE, refreshes of views and loads that need a new partition';
+  const fate = isEmptyTableSet(failing)
+    ? `may fail${forTables(facts, at_risk)}`
+    : `fail${forTables(facts, failing)}${isEmptyTableSet(at_risk) ? '' : ', and may fail for others'}`;
+
+  return [
+    ...(isEndangered(new_partitions) ? [`${kinds} ${fate}.`] : []),
+    ...(due === undefined ? [] : [`${due.table} needs a new partition for rows from ${due.from} on.`]),
+    ...(mayMissWriteQuorumAll(facts) && !isAllInDoubt
+      ? ['Tables with write_quorum ALL, if there are any, may take no writes.']
+      : []),
+  ];
+}
+
+/** Says that the tables are colocated, because only that explains why they fail beside a spare BE. */
+function forTables({ table_replication }: AssessmentFacts, tables: TableSet): string {
+  const listed = table_replication.known ? table_replication.value : [];
+  const colocated = new Set(listed.filter(table => table.colocation_group !== null).map(qualifiedTableName));
+  const areColocated = tables !== 'all' && tables.every(table => colocated.has(table));
+  return onlyFor(areColocated ? `for the colocated ${tables.length === 1 ? 'table' : 'tables'}` : 'for', tables);
 }
 
 /** An unread blacklist may hide a failure. Returns null if the verdict warns of all reads and writes anyway. */

@@ -13,6 +13,7 @@ import {
 import { isVoter, leaderRow, missesHeartbeats, newestHeartbeat } from '../../planner/world/nodes/member-rows.ts';
 import { Quorum, type Vote } from '../../planner/world/nodes/quorum.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
+import { UNSEEN_WRITE_RULES } from '../../planner/world/replicas/write-rules.ts';
 import type { InventoryByAddress } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey, PortState } from '../../remote/starrocks/survey-types.ts';
 import { healthOfBackend, healthOfFrontends } from './survey-health.ts';
@@ -50,6 +51,7 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
     defaultReplicas: Number(settings?.['default_replication_num'] ?? DEFAULT_REPLICAS),
     replicas: survey.replicas ?? NOT_READ,
     table_replication,
+    write_rules: survey.write_rules ?? UNSEEN_WRITE_RULES,
     tabletTotals: mapKnown(tablets, totals => ({ unhealthy_internal: 0, inconsistent: 0, ...totals })),
     unreadableTables: [],
     hasUnreadBlacklist: Object.values(survey.blacklists_by_fe ?? {}).some(({ known }) => !known),

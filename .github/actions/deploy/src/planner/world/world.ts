@@ -14,6 +14,7 @@ import type { ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
 import type { RecoveryFacts } from './recovery/recovery-types.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replicas/replica-map.ts';
+import type { WriteRules } from './replicas/write-rules.ts';
 
 /** Everything that the planner knows about the machines and the cluster at one moment, as plain JSON data. */
 export interface World {
@@ -63,6 +64,8 @@ export interface World {
    * and `sent` afterwards.
    */
   readonly replica_raise?: 'due' | 'sent';
+  /** Read only for the assessment at the end of a run. */
+  readonly write_rules?: WriteRules;
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly irreversible_settings?: KnownOrUnknown<readonly string[]>;
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
@@ -99,7 +102,7 @@ export interface World {
   readonly stopped_loads?: KnownOrUnknown<readonly StoppedLoad[]>;
   /** Absent without `shared_data`, and in a plan or a deploy, which may be the repair of the bucket. */
   readonly bucket?: BucketFacts;
-  /** Facts for the health checks of tablets. Absent in a run that may change the cluster, which skips these checks. */
+  /** Facts for the health checks of tablets. A run that may change the cluster reads them only at its end. */
   readonly tablet_health?: {
     readonly totals: KnownOrUnknown<TabletTotals>;
     readonly troubles: KnownOrUnknown<TabletTroubles>;

@@ -2,6 +2,7 @@ import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import type { StoppedLoad, StoppedView } from '#compiler/health/health-check.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { ReplicaMap, TableReplication } from '../../planner/world/replicas/replica-map.ts';
+import type { WriteRules } from '../../planner/world/replicas/write-rules.ts';
 
 /** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */
 export interface ClusterSurvey {
@@ -20,6 +21,7 @@ export interface ClusterSurvey {
   readonly compute_nodes: readonly BackendRow[];
   readonly tablets: KnownOrUnknown<TabletHealth>;
   readonly table_replication: KnownOrUnknown<readonly TableReplication[]>;
+  readonly write_rules?: WriteRules;
   /** Read only if a BE with tablets is dead or blacklisted, or if tablets are unhealthy. */
   readonly replicas?: KnownOrUnknown<ReplicaMap>;
   /** The BackendIds and ComputeNodeIds on the blacklists of each FE that is alive, by its address. */

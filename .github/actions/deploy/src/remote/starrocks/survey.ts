@@ -15,6 +15,7 @@ import { LIST_VIEW_REFRESHES, parseStoppedViews } from './loads/read-load-jobs.t
 import { LIST_ROUTINE_LOADS, parseStoppedLoads } from './loads/routine-load-rows.ts';
 import { type BlacklistKind, readBlacklist } from './nodes/blacklist.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { readWriteRules } from './replicas/read-write-rules.ts';
 import { surveyTableReplication } from './replicas/table-replicas.ts';
 import { connectSql, type SqlConnection, type SqlCredentials } from './session/client.ts';
 import { parseFrontendRows, parseMembersInUtc, type SqlRow, sessionHasRole } from './session/rows.ts';
@@ -115,8 +116,14 @@ export async function surveyCluster(
     // An old release lacks that table, and a user may lack the privilege. Neither says anything about the BEs.
     const isAnswered =
       beSettings.known || ['does-not-exist', 'no-privilege'].includes(classifySqlError(beSettings.reason));
+    const tables = survey.table_replication.known ? survey.table_replication.value : [];
+    const write_rules = await readWriteRules(tables, {
+      leader: work => reader.read(work),
+      backends: async work => (beSettings.known ? reader.read(work) : beSettings),
+    });
     return {
       ...survey,
+      ...(tables.length > 0 && { write_rules }),
       ...(needsReplicas(survey) && { replicas: await readReplicas(scope, backends) }),
       doubtful_ports: await tryDoubtfulPorts(survey, isAnswered ? 'answered' : 'failed'),
     };
@@ -398,18 +405,18 @@ class SurveyReader extends SqlSession {
 
   /** Runs a query. Returns an `unknown` value with the reason if it fails or the deadline has passed. */
   ask(statement: string): Promise<KnownOrUnknown<SqlRow[]>> {
-    return this.#read(sql => sql.query(statement));
+    return this.read(sql => sql.query(statement));
   }
 
   blacklistedIds(kinds: readonly BlacklistKind[]): Promise<KnownOrUnknown<string[]>> {
-    return this.#read(async sql => {
+    return this.read(async sql => {
       const ids: string[] = [];
       for (const kind of kinds) ids.push(...(await readBlacklist(sql, kind)).map(({ backend_id }) => backend_id));
       return ids;
     });
   }
 
-  async #read<T>(work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
+  async read<T>(work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
     if (performance.now() > this.#deadlineMs) return unknownWithReason('the time limit was reached');
     try {
       return knownValue(await this.once(work));

@@ -6,17 +6,19 @@ import {
   type Assessment,
   assessAfterCutOff,
   assessDeclaredCluster,
+  dependsOnWriteRules,
   replicaDepthForAssessment,
 } from '../../diagnose/assessment/assessment.ts';
 import { adviceOfDiagnosis } from '../../diagnose/diagnosis.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import { isLeftover } from '../../planner/verify/unfinished-runs.ts';
 import { readOnlyView } from '../../planner/world/cluster-view.ts';
+import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
 import type { World } from '../../planner/world/world.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions, RunState } from '../run-state.ts';
 
-/** The other verbs ask no node how it is. */
+/** The other verbs ask no node how it is. Those that change something end with `withAssessmentAfterTask`. */
 const looksAtNodes = (mode: Verb): boolean =>
   !['logs', 'unlock', 'password'].includes(mode) && VERB_DESCRIPTIONS[mode].usesBucket !== true;
 
@@ -28,7 +30,9 @@ const hasFailed = (reading: KnownOrUnknown<unknown>): boolean => !reading.known 
 const mayLackReplicas = ({ shared_data }: ClusterJson, { cluster, replicas }: World): boolean =>
   shared_data === undefined && cluster.known && !replicas.known;
 
-/** Reads the replicas, if the cluster has a trouble whose effect on clients depends on them. No plan sees this reading. */
+type Reading = (world: World, rows: ClusterStatusRows) => Promise<Partial<World>>;
+
+/** Reads as much about tables and replicas as the effect on clients depends on. No plan sees these readings. */
 export async function readReplicasForAssessment(
   { mode, desired }: RunOptions,
   machines: ClusterMachines,
@@ -36,17 +40,46 @@ export async function readReplicasForAssessment(
 ): Promise<void> {
   if (!looksAtNodes(mode)) return;
 
-  // The first reading may bring the list of tables, which then asks for the places of all replicas.
-  for (const depth of ['unhealthy', 'all'] as const) {
-    const { world } = state;
-    // A leader that has failed to answer one sweep gets no further one.
-    if (world === null || hasFailed(world.replicas) || hasFailed(world.tablet_health?.totals ?? NOT_READ)) return;
+  const { replicas } = machines.liveCluster;
+  const depthOf = (world: World) => replicaDepthForAssessment(readOnlyView(desired.cluster, world));
 
-    // A recovery drops the lost BEs, so only the tablets still show what they lack.
-    const hasUnseenLoss = mode === 'recover' && depth === 'unhealthy' && mayLackReplicas(desired.cluster, world);
-    if (hasUnseenLoss || replicaDepthForAssessment(readOnlyView(desired.cluster, world)) === depth)
-      state.world = { ...world, ...(await machines.liveCluster.replicas.read(world, depth)) };
-  }
+  /** Adds the facts that `read` returns. A leader that has failed to answer one sweep gets no further one. */
+  const add = async (isNeeded: (world: World) => boolean, read: Reading): Promise<void> => {
+    const { world } = state;
+    if (world === null || !world.cluster.known || world.cluster.value.leader === null) return;
+    if (hasFailed(world.replicas) || hasFailed(world.tablet_health?.totals ?? NOT_READ) || !isNeeded(world)) return;
+    state.world = { ...world, ...(await read(world, world.cluster.value)) };
+  };
+
+  // A recovery drops the lost BEs, so only the tablets still show what they lack.
+  const needsUnhealthy = (world: World): boolean =>
+    depthOf(world) === 'unhealthy' || (mode === 'recover' && mayLackReplicas(desired.cluster, world));
+
+  // Tablets can lack replicas while every node works, and then only their count shows it.
+  await add(
+    world =>
+      mayLackReplicas(desired.cluster, world) &&
+      world.tablet_health === undefined &&
+      depthOf(world) === null &&
+      !needsUnhealthy(world),
+    async (_, rows) => ({ tablet_health: await replicas.tabletHealth(rows) }),
+  );
+  await add(needsUnhealthy, world => replicas.read(world, 'unhealthy'));
+
+  // The column IF IT FAILS needs the rules of a healthy cluster too.
+  const showsMachines = VERB_DESCRIPTIONS[mode].kind === 'observe';
+  await add(
+    world =>
+      desired.cluster.shared_data === undefined &&
+      (showsMachines || dependsOnWriteRules(readOnlyView(desired.cluster, world))),
+    async (world, rows) => ({ write_rules: await replicas.writeRules(world, rows) }),
+  );
+
+  // The list of tables and their rules may ask for the places of all replicas.
+  await add(
+    world => depthOf(world) === 'all',
+    world => replicas.read(world, 'all'),
+  );
 }
 
 /**

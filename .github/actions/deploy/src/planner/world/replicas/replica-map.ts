@@ -40,6 +40,8 @@ export interface TableReplication {
   readonly kind: 'whole' | 'partitioned' | 'view';
   /** StarRocks places a colocated table by its group, and ignores location labels. */
   readonly colocation_group: ColocationGroup | null;
+  /** Rows from this date or time on need a new partition. Absent unless the table has ranges of recent dates. */
+  readonly next_partition_from?: string;
 }
 
 /** Groups of one name in several databases count as one, because StarRocks keeps them alike. */

@@ -1,10 +1,12 @@
 import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import type { TabletTroubles } from '#compiler/health/health-check.ts';
 import { hasTabletsToDrain } from '../../../planner/world/nodes/member-rows.ts';
 import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows.ts';
 import type { MetadataGap } from '../../../planner/world/recovery/recovery-types.ts';
 import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/replicas/replica-map.ts';
+import type { WriteRules } from '../../../planner/world/replicas/write-rules.ts';
 import type { World } from '../../../planner/world/world.ts';
+import { queryFeOrFailureReason } from '../cluster-state.ts';
+import { readWriteRules } from '../replicas/read-write-rules.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
 import { readTableReplication, readTabletCloneError, surveyTableReplication } from '../replicas/table-replicas.ts';
 import type { SqlConnection } from '../session/client.ts';
@@ -13,7 +15,7 @@ import { type BackendHoldings, readMetadataGap } from '../tablets/metadata-gap.t
 import { readDrains } from '../tablets/read-drains.ts';
 import { type ReplicaDepth, readReplicaMap } from '../tablets/read-replica-map.ts';
 import { mayHaveTabletTroubles, NO_TABLET_TROUBLES, readTabletTroubles } from '../tablets/read-tablet-troubles.ts';
-import { readTabletStatistic, type TabletStatistic } from '../tablets/statistic.ts';
+import { readTabletStatistic } from '../tablets/statistic.ts';
 import { readSweepContext, type SweepContext } from '../tablets/table-tablets.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { mayHaveReplicasInErrorState } from './error-state.ts';
@@ -137,21 +139,26 @@ export class LiveReplicas {
     world: World,
     rows: ClusterStatusRows,
   ): Promise<Required<Pick<World, 'tablet_health' | 'table_replication'>>> {
-    const [tabletHealth, table_replication] = await Promise.all([
-      this.#tabletHealth(rows),
+    const [tablet_health, table_replication] = await Promise.all([
+      this.tabletHealth(rows),
       world.table_replication.known ? world.table_replication : this.#sweep(rows, surveyTableReplication),
     ]);
+    return { tablet_health, table_replication };
+  }
 
-    const totals = mapKnown(tabletHealth, health => health.totals);
-    const troubles = mapKnown(tabletHealth, health => health.troubles);
-    return { tablet_health: { totals, troubles }, table_replication };
+  /** Reads the rules for writes into the tables that the world lists. */
+  writeRules(world: World, { leader }: ClusterStatusRows): Promise<WriteRules> {
+    const access = this.#access;
+    const route = access.routeForBackendQuery(world);
+    return readWriteRules(world.table_replication.known ? world.table_replication.value : [], {
+      leader: work => access.askLeader(leader, work),
+      backends: async work => (route.known ? queryFeOrFailureReason(route.value, access.options, work) : route),
+    });
   }
 
   /** A healthy cluster gets one statement, whatever its size. */
-  #tabletHealth(
-    rows: ClusterStatusRows,
-  ): Promise<KnownOrUnknown<TabletStatistic & { readonly troubles: TabletTroubles }>> {
-    return this.#sweep(rows, async leader => {
+  async tabletHealth(rows: ClusterStatusRows): Promise<NonNullable<World['tablet_health']>> {
+    const health = await this.#sweep(rows, async leader => {
       let listed: Promise<ListedDataTable[]> | undefined;
       const tables = () => (listed ??= listDataTables(leader.sql));
 
@@ -159,8 +166,10 @@ export class LiveReplicas {
       const troubles = mayHaveTabletTroubles(statistic, rows.backends)
         ? await readTabletTroubles(leader, await tables(), rows.backends, statistic)
         : NO_TABLET_TROUBLES;
-      return { ...statistic, troubles };
+      return { totals: statistic.totals, troubles };
     });
+
+    return { totals: mapKnown(health, ({ totals }) => totals), troubles: mapKnown(health, ({ troubles }) => troubles) };
   }
 
   /** Adds to the cluster's state whether drains move, and what holds them. Sends nothing if no BE drains. */

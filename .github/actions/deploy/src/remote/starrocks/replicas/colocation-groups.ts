@@ -28,3 +28,12 @@ export async function listColocationGroups(sql: SqlConnection): Promise<ListedCo
     };
   });
 }
+
+/** Returns the BackendIds on which the group has its buckets. */
+export async function readBackendIdsOfGroup(
+  sql: SqlConnection,
+  { databaseId, groupId }: Pick<ListedColocationGroup, 'databaseId' | 'groupId'>,
+): Promise<string[]> {
+  const buckets = await sql.query(`SHOW PROC '/colocation_group/${databaseId}.${groupId}'`);
+  return buckets.flatMap(bucket => bucket['BackendIds']?.match(/\d+/g) ?? []);
+}

@@ -15,6 +15,7 @@ import {
   type SweepPace,
 } from '../tablets/each-table.ts';
 import { listColocationGroups } from './colocation-groups.ts';
+import { startOfNextPartition } from './next-partition.ts';
 import { type ListedDataTable, showPartitionsStatement, wantedReplicaCounts } from './replicas.ts';
 
 /**
@@ -39,6 +40,7 @@ export async function readTableReplication(
     const tableKind = rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole';
     const tableId = listed.procPath.replace(/.*\//, '');
     const bytes = rows.reduce((sum, row) => sum + (parseStarRocksByteSize(row['DataSize'] ?? '') ?? 0), 0);
+    const nextPartition = listed.isMaterializedView ? null : startOfNextPartition(rows, Date.now());
     return [
       {
         database: listed.database,
@@ -48,6 +50,7 @@ export async function readTableReplication(
         ...(bytes > 0 && { bytes }),
         kind: listed.isMaterializedView ? 'view' : tableKind,
         colocation_group: groups.get(tableId) ?? null,
+        ...(nextPartition !== null && { next_partition_from: nextPartition }),
       },
     ];
   };

@@ -9,7 +9,7 @@ import {
 import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import { type Database, listDatabases } from '../databases.ts';
 import { databasesOf, readOpenTransactions, readTableIdsOfTransaction } from '../loads/open-transactions.ts';
-import { listColocationGroups } from '../replicas/colocation-groups.ts';
+import { listColocationGroups, readBackendIdsOfGroup } from '../replicas/colocation-groups.ts';
 import { readTabletCloneError } from '../replicas/table-replicas.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
@@ -113,11 +113,10 @@ async function readColocationHolds(sql: SqlConnection): Promise<HoldsOfBackend> 
   const databases = new Map((await listDatabases(sql)).map(({ id, name }) => [id, name]));
   const groups: { readonly tables: readonly string[]; readonly backendIds: ReadonlySet<string> }[] = [];
   for (const { databaseId, groupId, tableNames } of listed) {
-    const buckets = await sql.query(`SHOW PROC '/colocation_group/${databaseId}.${groupId}'`);
     const database = databases.get(databaseId) ?? DROPPED;
     groups.push({
       tables: tableNames.map(table => qualifiedTableName({ database, table })),
-      backendIds: new Set(buckets.flatMap(bucket => bucket['BackendIds']?.match(/\d+/g) ?? [])),
+      backendIds: new Set(await readBackendIdsOfGroup(sql, { databaseId, groupId })),
     });
   }
 

@@ -1,0 +1,19 @@
+import { majority } from '../nodes/member-rows.ts';
+
+/** The values of the table property `write_quorum`. */
+export const WRITE_QUORUMS = ['MAJORITY', 'ALL', 'ONE'] as const;
+export type WriteQuorum = (typeof WRITE_QUORUMS)[number];
+
+/** The properties of tables that decide which writes survive the loss of a BE. An entry that is missing was not seen. */
+export interface WriteRules {
+  /** By `database.table`. StarRocks shows a user only the tables on which that user has a privilege. */
+  readonly quorum_by_table: Readonly<Record<string, WriteQuorum>>;
+  /** The BackendIds of each colocation group, by its name. Each new partition of its tables goes to these BEs. */
+  readonly backend_ids_by_group: Readonly<Record<string, readonly string[]>>;
+}
+
+export const UNSEEN_WRITE_RULES: WriteRules = { quorum_by_table: {}, backend_ids_by_group: {} };
+
+/** Returns how many of a tablet's replicas must take a write (PartitionInfo.getQuorumNum). */
+export const replicasForWrite = (quorum: WriteQuorum, wantedReplicas: number): number =>
+  ({ MAJORITY: majority(wantedReplicas), ALL: wantedReplicas, ONE: 1 })[quorum];
