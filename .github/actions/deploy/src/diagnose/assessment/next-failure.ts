@@ -133,7 +133,11 @@ function effectOfOtherBlacklists(address: string, facts: AssessmentFacts): Machi
 function effectOnBackends(address: string, facts: AssessmentFacts, rest: AssessmentFacts): MachineFailureImpact[] {
   const inUse = facts.backends.filter(backend => usabilityOf(backend, 'reads') !== 'out');
   const ownBackends = inUse.filter(backend => backend.address === address);
-  if (ownBackends.length === 0) return [];
+  if (ownBackends.length === 0) {
+    // A blacklisted BE still gets new tablets.
+    const isBlacklisted = facts.backends.some(be => be.address === address && be.condition === 'blacklisted');
+    return isBlacklisted ? effectOnPartitions(clientEffectsOf(rest).new_partitions) : [];
+  }
 
   // A compute node cannot stand in for a BE, which holds the data.
   const kind = ownBackends.some(backend => backend.kind === 'BE') ? 'BE' : 'CN';

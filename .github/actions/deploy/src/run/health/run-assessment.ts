@@ -40,7 +40,6 @@ export async function readReplicasForAssessment(
 ): Promise<void> {
   if (!looksAtNodes(mode)) return;
 
-  const { replicas } = machines.liveCluster;
   const depthOf = (world: World) => replicaDepthForAssessment(readOnlyView(desired.cluster, world));
 
   /** Adds the facts that `read` returns. A leader that has failed to answer one sweep gets no further one. */
@@ -62,23 +61,25 @@ export async function readReplicasForAssessment(
       world.tablet_health === undefined &&
       depthOf(world) === null &&
       !needsUnhealthy(world),
-    async (_, rows) => ({ tablet_health: await replicas.tabletHealth(rows) }),
+    async (_, rows) => ({ tablet_health: await machines.liveCluster.replicas.tabletHealth(rows) }),
   );
-  await add(needsUnhealthy, world => replicas.read(world, 'unhealthy'));
+  await add(needsUnhealthy, world => machines.liveCluster.replicas.read(world, 'unhealthy'));
 
   // The column IF IT FAILS needs the rules of a healthy cluster too.
   const showsMachines = VERB_DESCRIPTIONS[mode].kind === 'observe';
   await add(
     world =>
       desired.cluster.shared_data === undefined &&
+      world.table_replication.known &&
+      world.table_replication.value.length > 0 &&
       (showsMachines || dependsOnWriteRules(readOnlyView(desired.cluster, world))),
-    async (world, rows) => ({ write_rules: await replicas.writeRules(world, rows) }),
+    async (world, rows) => ({ write_rules: await machines.liveCluster.replicas.writeRules(world, rows) }),
   );
 
   // The list of tables and their rules may ask for the places of all replicas.
   await add(
     world => depthOf(world) === 'all',
-    world => replicas.read(world, 'all'),
+    world => machines.liveCluster.replicas.read(world, 'all'),
   );
 }
 
