@@ -17,6 +17,8 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'SELECT COALESCE(MAX(…), 0) AS highest FROM …': RECOVERY,
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
   'SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs': OBJECT_STORAGE,
+  "SELECT TABLE_SCHEMA, TABLE_NAME, IFNULL(get_json_string(PROPERTIES, '$.write_quorum'), 'MAJORITY') AS QUORUM FROM information_schema.tables_config":
+    'the story `failing-writes` checks its answer on real nodes',
   'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
 };
 
