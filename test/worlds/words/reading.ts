@@ -238,6 +238,10 @@ const OPENING: readonly Rule[] = [
     `Restarting starrocks-[\\w-]+ on ${HOST} causes an outage of tables with one replica: ${TABLES}`,
     ({ tables }) => [{ kind: 'single-replica', tables: tables?.match(/\w+\.\w+/g) ?? [] }],
   ),
+  rule(
+    `${CLUSTER}: deploy has (?:done its steps, but the outage goes on|no step now that ends the outage)`,
+    just({ kind: 'writes-fail-now' }),
+  ),
   // The rest says what a command has done or would do, or only points at the lines below.
   rule(`${CLUSTER}: it is not known whether an FE leads`),
   rule(
