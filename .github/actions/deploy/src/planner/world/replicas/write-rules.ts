@@ -1,5 +1,3 @@
-import { majority } from '../nodes/member-rows.ts';
-
 /** The values of the table property `write_quorum`. */
 export const WRITE_QUORUMS = ['MAJORITY', 'ALL', 'ONE'] as const;
 export type WriteQuorum = (typeof WRITE_QUORUMS)[number];
@@ -16,4 +14,4 @@ export const UNSEEN_WRITE_RULES: WriteRules = { quorum_by_table: {}, backend_ids
 
 /** Returns how many of a tablet's replicas must take a write (PartitionInfo.getQuorumNum). */
 export const replicasForWrite = (quorum: WriteQuorum, wantedReplicas: number): number =>
-  ({ MAJORITY: majority(wantedReplicas), ALL: wantedReplicas, ONE: 1 })[quorum];
+  ({ MAJORITY: Math.floor(wantedReplicas / 2) + 1, ALL: wantedReplicas, ONE: 1 })[quorum];
