@@ -23,6 +23,7 @@ const ONE_BE_DOWN = {
 
 it.each<[string, Partial<Scene>]>([
   ['each kind of table, and one of three BEs down', ONE_BE_DOWN],
+  ['a slow BE, which hides write_quorum', { tables: 'special', hidden: [{ kind: 'answer', at: 7 }] }],
   ['each kind of table, and one of four BEs down', { ...ONE_BE_DOWN, shape: 'four BEs' }],
   [
     'an unread blacklist beside a dead BE',

@@ -36,6 +36,7 @@ describe('the rules for writes', () => {
     const backends = async () => unknownWithReason('a BE does not answer');
     expect(await readWriteRules([colocated], { leader: leaderWithLog().ask, backends })).toEqual({
       quorum_by_table: {},
+      are_quorums_unread: true,
       backend_ids_by_group: { parts: ['11', '12', '13'] },
     });
   });

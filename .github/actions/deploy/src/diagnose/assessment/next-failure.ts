@@ -195,6 +195,7 @@ function describeLoss({ table_replication }: AssessmentFacts, lost: readonly Bac
 function doubtsAboutReplicas(facts: AssessmentFacts, lost: readonly BackendMember[]): MachineFailureImpact[] {
   const { tabletTotals, replicas, backends } = facts;
   if (facts.hasUnreadBlacklist) return [notKnown('blacklists not seen')];
+  if (facts.write_rules.are_quorums_unread) return [notKnown('write_quorum not seen')];
   // The tablets of a lost BE are unhealthy, and the effect has counted them.
   if (lost.length > 0) return [];
   if (!tabletTotals.known) return [notKnown('replicas not seen')];

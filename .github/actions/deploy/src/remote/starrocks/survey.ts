@@ -119,7 +119,7 @@ export async function surveyCluster(
     const tables = survey.table_replication.known ? survey.table_replication.value : [];
     const write_rules = await readWriteRules(tables, {
       leader: work => reader.read(work),
-      backends: async work => (beSettings.known ? reader.read(work) : beSettings),
+      backends: async work => (isAnswered ? reader.read(work) : unknownWithReason('a BE does not answer')),
     });
     return {
       ...survey,

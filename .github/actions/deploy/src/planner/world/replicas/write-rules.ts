@@ -6,6 +6,8 @@ export type WriteQuorum = (typeof WRITE_QUORUMS)[number];
 export interface WriteRules {
   /** By `database.table`. StarRocks shows a user only the tables on which that user has a privilege. */
   readonly quorum_by_table: Readonly<Record<string, WriteQuorum>>;
+  /** Set if the query for the quorums has failed, or could not be sent. */
+  readonly are_quorums_unread?: true;
   /** The BackendIds of each colocation group, by its name. Each new partition of its tables goes to these BEs. */
   readonly backend_ids_by_group: Readonly<Record<string, readonly string[]>>;
 }

@@ -28,6 +28,7 @@ export async function readWriteRules(tables: readonly TableReplication[], ask: A
   const groups = hasGroups ? await ask.leader(readBackendsOfGroups) : null;
   return {
     quorum_by_table: quorums.known ? quorums.value : {},
+    ...(!quorums.known && { are_quorums_unread: true }),
     backend_ids_by_group: groups?.known === true ? groups.value : {},
   };
 }
