@@ -157,7 +157,7 @@ it('a scheduled run that is cancelled before its first change is not tried again
   expect(await scheduledRun()).toContain('no approved step waits');
 
   vi.restoreAllMocks();
-  expect((await cluster.run('status')).dangers.join()).toContain('until a deploy has approved them');
+  expect((await cluster.run('status')).dangers.join()).toContain('is not approved');
 });
 
 it("a rollout that is cancelled at its first node waits for a person's deploy, and then ends in the window", async () => {

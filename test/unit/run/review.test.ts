@@ -65,6 +65,23 @@ describe('the plan comment on a pull request', () => {
     expect(markdown).toContain('generated/ is not up to date yet');
   });
 
+  it('says that a change calls off the restarts that may still wait for the window', async () => {
+    const withDefaults = (defaults: string) =>
+      commit(`${yaml(three)}restart_window: Sun 02:00-05:00 UTC\ndefaults: { ${defaults} }\n`);
+    const live = 'fe_conf: { qe_slow_log_ms: 3000 }';
+    withDefaults('');
+    withDefaults('fe_env: { ZONE: b }');
+    const waiting = withDefaults(`fe_env: { ZONE: b }, ${live}`);
+
+    withDefaults(live);
+    expect((await reviewed('', waiting)).headline).toMatch(
+      /calls off the change of 3 FEs, if .*; otherwise it restarts 3 FEs/,
+    );
+
+    withDefaults('fe_env: { ZONE: c }');
+    expect((await reviewed('', waiting)).headline).not.toContain('calls off');
+  });
+
   it('only warns of the revert of an upgrade, which may never have run, but refuses the same downgrade otherwise', async () => {
     const at = (version: string) => commit(yaml(three).replace('3.3.18', version));
     const [founded, older] = [at('4.2.0'), at('4.1.8')];

@@ -459,7 +459,7 @@ runs:
       do: "Add `--yes`."
     E_NO_CONTAINER:
       means: "A node is down and has no container, and this run cannot create one. `docker system prune` removes stopped containers."
-      do: "Deploy, which keeps the node's data. If an upgrade [waits for its window](windows.md#which-changes-wait), follow the hint."
+      do: "Deploy, which keeps the node's data. If an upgrade [waits for its window](windows.md#which-changes-wait), that needs the node's data, its earlier files with the same data folders, and an image tag that names the release. Otherwise revert the version, or override the window."
     E_NO_EFFECT:
       means: "The run repeated a step several times without a lasting effect."
       do: "Read the logs, and check whether somebody else is changing the cluster."
@@ -490,6 +490,9 @@ runs:
     E_SECRET_OUTDATED:
       means: "The run has a secret that an earlier run has replaced. The cluster keeps its newer secrets, and new properties of `shared_data` wait."
       do: "Give the run the current secrets, or [go back on purpose](settings.md#change-a-secret)."
+    E_SECRET_WAITS:
+      means: "A node has started with its old secrets, because it lacks settings of `cluster.yaml` that may belong to the new ones."
+      do: "Deploy, so that the node restarts with both. In a hurry, [override the window](windows.md#override-the-window)."
     E_SETTING_DRIFT:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
       do: "Run `starrocks-ha restart`, or [keep the value](settings.md#files-that-somebody-edited-on-a-machine)."

@@ -2,20 +2,26 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
-import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
-import { RunTracker } from '#deploy/planner/plan/run-tracker.ts';
+import { withoutDeviationsThatWait } from '#deploy/planner/due/now/what-runs-now.ts';
 import {
   isWaitForWindow,
   planInOpenWindow,
   stepsToApprove,
   withClosedWindow,
-} from '#deploy/planner/plan/window-plan.ts';
+} from '#deploy/planner/due/waiting-work.ts';
+import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
+import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
+import { RunTracker } from '#deploy/planner/plan/run-tracker.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { restartWindowNotice } from '#deploy/planner/review/window-notice.ts';
-import { withoutDeviationsThatWaitForWindow } from '#deploy/planner/verify/deviation.ts';
 import { heldBalanceDeviations, verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { allBackends, allFrontends, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import {
+  allBackends,
+  allFrontends,
+  buildView,
+  EMPTY_RUN_PROGRESS,
+  readOnlyView,
+} from '#deploy/planner/world/cluster-view.ts';
 import { isServing } from '#deploy/planner/world/nodes/node-state.ts';
 import { releaseAt } from '#deploy/planner/world/releases/running-release.ts';
 import { failuresAmongPostponedChanges, stepTitle, stoppedNodes } from '#deploy/planner/world/step.ts';
@@ -32,6 +38,7 @@ import {
   type HostSketch,
   stopped,
   withBackends,
+  withFrontends,
   withMachine,
 } from './worlds.ts';
 
@@ -168,7 +175,8 @@ describe('while the window is closed', () => {
     const afterLastNode =
       waves[waves.findLastIndex(({ steps }) => steps.some(({ action }) => action === 'upgrade')) + 1];
     if (afterLastNode === undefined) throw new Error('no wave follows the last node');
-    const world = stopped(withUnfinishedUpgrade(afterLastNode.worldBefore), '10.0.0.1', 'starrocks-fe');
+    const unheard = withFrontends(afterLastNode.worldBefore, host => host === '10.0.0.1', { version: '3.3.18-abc' });
+    const world = stopped(withUnfinishedUpgrade(unheard), '10.0.0.1', 'starrocks-fe');
 
     const { does, waiting } = atNoon(three(), world);
 
@@ -297,6 +305,20 @@ describe('while an upgrade waits for the window', () => {
     expect(failuresAmongPostponedChanges(plan.postponed)).toMatchObject([{ code: 'E_NOT_MOUNTED', host: '10.0.0.3' }]);
   });
 
+  it.each([
+    ['in a closed window', closed, []],
+    ['in an open window', everything, ['E_VERSION_AWAY']],
+    ['with --hosts', { ...everything, hosts: new Set([HOST]) }, ['E_VERSION_PART', 'E_VERSION_AWAY']],
+  ])('a machine that is away blocks no repair %s', (_name, request, codes) => {
+    const lost = withoutContainer('starrocks-be', OLD_FILES);
+    const world = { ...lost, hosts: { ...lost.hosts, '10.0.0.3': unknownWithReason('no route to host') } };
+
+    const plan = makePlan({ ...desired, restart_window: 'Sun 02:00-05:00 UTC' }, world, request);
+
+    expect([plan.problems, stepsToApprove(plan).map(stepTitle)]).toEqual([[], [`add starrocks-be on ${HOST}`]]);
+    expect(plan.postponed.filter(change => !isWaitForWindow(change)).map(({ code }) => code)).toEqual(codes);
+  });
+
   describe('and no leader answers', () => {
     /** All FEs are down, and one has lost its container. The BEs work. */
     function withoutLeader(declared: ClusterJson, was: ClusterJson): World {
@@ -320,6 +342,19 @@ describe('while an upgrade waits for the window', () => {
 
       expect(does.toSorted()).toEqual(frontendHosts.map(({ address }) => `start starrocks-fe on ${address}`));
       expect(waiting).toHaveLength(3 + frontendHosts.length);
+    });
+
+    it.each([
+      ['an upgrade', oneFrontend(NEWER), oneFrontend()],
+      ['a rollback', oneFrontend(), oneFrontend(NEWER)],
+    ])('%s does not begin either if the only FE has lost its files too', (_change, declared, was) => {
+      const world = withMachine(withoutLeader(declared, was), HOST, machine => ({
+        ...machine,
+        differing_file_texts: {},
+      }));
+      expect(makePlan(declared, world, closed).problems).toMatchObject([
+        { code: 'E_NO_CONTAINER', hint: expect.stringContaining('--ignore-window') },
+      ]);
     });
   });
 
@@ -380,14 +415,14 @@ describe('while an upgrade waits for the window', () => {
 
   it('the old release is no deviation of the nodes that wait for the window, and stays one of all others', () => {
     const world = becomes(desired, three());
-    const { postponed } = makePlan(desired, world, closed);
     const deviations = verifyCluster(desired, null, world, new Set()).filter(({ kind }) => kind === 'wrong-version');
-    const nodesLeft = (changes: typeof postponed) =>
-      withoutDeviationsThatWaitForWindow(deviations, changes).map(({ node }) => node);
+    const nodesLeft = (at: World, request = closed) =>
+      withoutDeviationsThatWait(buildView({ desired, world: at, request, progress: EMPTY_RUN_PROGRESS }), deviations);
 
-    expect(nodesLeft(postponed)).toEqual([]);
-    expect(nodesLeft(postponed.slice(1))).toEqual(nodes('be', 1));
-    expect(nodesLeft(postponed.map(change => ({ ...change, code: 'E_OUTAGE' })))).toHaveLength(6);
+    expect(nodesLeft(world)).toEqual([]);
+    expect(nodesLeft(stopped(world, HOST, 'starrocks-be'))).toEqual([]);
+    expect(nodesLeft(world, everything)).toHaveLength(6);
+    expect(nodesLeft(halfway(desired, 1))).toHaveLength(6);
   });
 });
 

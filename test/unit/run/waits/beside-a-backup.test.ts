@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
-import * as windowSteps from '#deploy/run/windows/window-steps.ts';
+import * as windowSteps from '#deploy/run/windows/settle-window.ts';
 import { ModelledCluster } from '../../report/modelled-cluster.ts';
 
 const YAML = `cluster: shop

@@ -64,6 +64,7 @@ export function jobSummary(
     ...logSections(report, limit),
     statementsSection(report),
     phaseTable(report.waves, report.steps),
+    windowTable(report),
     ...(hasFailed ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
     memberChangesTable(report.rows),
     hostsSection(report),
@@ -77,6 +78,14 @@ export function jobSummary(
   ];
 
   return markdownPage(sections, limit, 'the log of this step has all');
+}
+
+function windowTable({ window }: RunReport): PageSection {
+  const table = phaseTable(window?.waves ?? []);
+  if (window === undefined || table.body.length === 0) return EMPTY_PAGE_SECTION;
+
+  const opening = ['### In the restart window', '', escapeMarkdown(window.summary)];
+  return { ...table, linesBefore: [...opening, ...table.linesBefore.slice(1)] };
 }
 
 const folded = (title: string, section: PageSection): PageSection =>

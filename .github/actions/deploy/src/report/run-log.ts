@@ -16,6 +16,7 @@ import {
 import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
+import { windowLines } from './run-screen.ts';
 import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
@@ -80,6 +81,7 @@ export function renderRunAsPlainText(
     logged([...unfinishedRunNotes(report), ...findingNotes(report)]),
     report.statements?.map(escapeControlCharacters) ?? [],
     logged(report.diagnoses.map(diagnosisNote)),
+    windowLines(report),
     logged(postponedChangeNotes(report.waiting)),
     logged(report.problems.map(problemNote)),
     report.advice.map(advice => paint('dim', escapeControlCharacters(advice))),

@@ -3,6 +3,7 @@ import type { Verb } from '../base/verbs.ts';
 import type { Assessment } from '../diagnose/assessment/assessment.ts';
 import type { MachineState } from '../diagnose/assessment/machine-states.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
+import type { ApprovalState } from '../planner/due/due-texts.ts';
 import type { Approval } from '../planner/plan/approval.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import type { TimelineBar } from '../planner/plan/timeline.ts';
@@ -81,6 +82,17 @@ export interface WaveReport {
   readonly impact: WaveAvailabilityImpact | null;
 }
 
+export interface WindowReport {
+  /** One or two sentences that say which nodes wait, until when, and why a scheduled run would leave them. */
+  readonly summary: string;
+  readonly approval: ApprovalState | 'partly approved';
+  /** When the window opens, in ISO 8601; null during a freeze. */
+  readonly opens: string | null;
+  /** The expected duration on nodes with little data. */
+  readonly seconds: number;
+  readonly waves: readonly WaveReport[];
+}
+
 /**
  * The complete result of one run. The job summary, terminal output, annotations and JSON report are rendered from it.
  */
@@ -153,6 +165,8 @@ export interface RunReport {
    * Changes that are left for a later run, each with the reason and with what would allow it; absent if there are none.
    */
   readonly waiting?: readonly Problem[];
+  /** The work that waits for the restart window, on all machines; absent if there is none. */
+  readonly window?: WindowReport;
   /** A sentence for each risk to know before the approval, such as an outage or a restart of the leader. */
   readonly dangers: readonly string[];
   /** A sentence for each thing that is not urgent, such as a newer patch of the release. */

@@ -63,6 +63,8 @@ interface ScreenContent {
   /** Nobody says yes to a plan without all its warnings, so they may take more than one screen. */
   readonly isPlan: boolean;
   readonly machineTable: readonly string[];
+  /** The steps that wait for the restart window, below a sentence about them. */
+  readonly windowLines?: readonly string[];
   /** The errors, warnings and notices to show, the most important first, because the last ones may not fit. */
   readonly notes: readonly Note[];
   /** The last line, which says where to find what the screen leaves out; '' for none. */
@@ -88,6 +90,7 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
       waves: plan,
       isPlan,
       machineTable: machineTable(report, (style, text) => styledText(colour, style, text)),
+      windowLines: VERB_DESCRIPTIONS[report.mode].isPreview || report.mode === 'deploy' ? windowLines(report) : [],
       notes: runNotes(report, plan),
       whereToFindMore: stopsNodes ? '--details shows each step, and what one more failure would cost.' : '',
     },
@@ -267,7 +270,7 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
 }
 
 function renderScreen(
-  { headlines, waves, isPlan, machineTable: table, notes, whereToFindMore }: ScreenContent,
+  { headlines, waves, isPlan, machineTable: table, windowLines: inWindow = [], notes, whereToFindMore }: ScreenContent,
   style: TextStyle,
   colour: ColourMode,
 ): string {
@@ -278,6 +281,7 @@ function renderScreen(
   const fixed = [
     paragraphs.flatMap(text => firstLines(MAX_HEADLINE_LINES, wrapText(text, 0))).map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
+    inWindow,
     firstLines(12, table),
   ].filter(lines => lines.length > 0);
 
@@ -289,6 +293,14 @@ function renderScreen(
 
   const blocks = [...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]].filter(lines => lines.length > 0);
   return `${blocks.map(lines => lines.join('\n')).join('\n\n')}\n`;
+}
+
+/** Lists the phases of the window in their order; [] if no step waits. */
+export function windowLines({ window }: RunReport): string[] {
+  if (window === undefined || window.waves.length === 0) return [];
+
+  const heading = `In the restart window (${window.approval}), in this order.${durationSentence(window.waves)}`;
+  return [...wrapText(heading, 0), ...firstLines(MAX_PHASES + 2, phaseLines(window.waves))];
 }
 
 function phaseLines(waves: readonly WaveReport[]): string[] {

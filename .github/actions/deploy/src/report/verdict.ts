@@ -301,8 +301,8 @@ const postponedText = ({ waiting = [] }: RunReport): string =>
  */
 function otherHostsSentence(report: RunReport): string {
   const { elsewhere = [] } = report;
-  if (elsewhere.length > 0)
-    return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}. A deploy without --hosts and --service changes them.`;
+  const cure = report.window === undefined ? ' A deploy without --hosts and --service changes them.' : '';
+  if (elsewhere.length > 0) return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}.${cure}`;
 
   const nodes = nodesLeftOut(report);
   return nodes.length === 0 ? '' : `Left out, and not as declared: ${abbreviateList(nodes, MAX_NAMED_HOSTS)}.`;

@@ -1,19 +1,13 @@
 /** Answers questions about the changes of a report that wait for the restart window. */
 
-import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
-import { isWaitForWindow } from '../planner/plan/window-plan.ts';
+import type { WindowWait } from '../planner/due/due-texts.ts';
+import { isWaitForWindow } from '../planner/due/waiting-work.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { needsDecision } from '../planner/verify/deviation.ts';
 import { worsenedByAssessment } from './outcome-by-assessment.ts';
 import type { RunReport } from './run-report.ts';
 import { hasChanges } from './verdict.ts';
-
-/** An entry of a report's `waiting`. */
-export interface WindowWait extends Problem {
-  /** When the window opens, in ISO 8601; absent during a freeze. */
-  readonly due?: string;
-}
 
 /** Whether a deploy of this plan needs a person's consent: it changes something, or leaves steps to a scheduled run. */
 export const hasWorkToApprove = (plan: RunReport): boolean =>

@@ -8,10 +8,13 @@ import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import type { Assessment } from '../diagnose/assessment/assessment.ts';
 import { unhealthyNodes } from '../diagnose/evidence.ts';
+import type { Due } from '../planner/due/due.ts';
+import { approvalStateOf, dueSummary } from '../planner/due/due-texts.ts';
+import { expectedPlanSeconds } from '../planner/due/waiting-work.ts';
 import { approvalForPlan } from '../planner/plan/approval.ts';
 import { withGeneralWayOut } from '../planner/plan/general-way-out.ts';
 import { availabilityImpactPerWave } from '../planner/plan/impact.ts';
-import { makePlan } from '../planner/plan/plan.ts';
+import { makePlan, type Plan } from '../planner/plan/plan.ts';
 import { expectedSecondsIn, planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
 import { describeWayOfLoads } from '../planner/review/packet-filters.ts';
@@ -23,6 +26,7 @@ import {
   buildView,
   EMPTY_RUN_PROGRESS,
   FULL_DEPLOY,
+  needsNewContainerDefinition,
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
@@ -34,7 +38,15 @@ import { addressRangeText } from '../report/addresses.ts';
 import { mergeSentencesAcrossHosts } from '../report/note.ts';
 import { worsenedByAssessment } from '../report/outcome-by-assessment.ts';
 import { toPlannedStepReport } from '../report/phases.ts';
-import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
+import type {
+  HostOutcome,
+  HostReport,
+  RunOutcome,
+  RunReport,
+  StepReport,
+  WaveReport,
+  WindowReport,
+} from '../report/run-report.ts';
 import { isUnreachedHostProblem } from '../report/verdict.ts';
 import { hungNodeWarnings } from './health/hung-nodes.ts';
 import { assessRun, findingsWithLeftoversMarked, isOutageRequested } from './health/run-assessment.ts';
@@ -115,7 +127,7 @@ export function buildRunReport(
     ...(plan !== null && { headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; ') }),
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(unhealthy.length > 0 && { unhealthy_nodes: unhealthy }),
-    waves: waveReports(options, state),
+    waves: state.plan === null ? [] : waveReports(cluster, state.plan),
     rows: steps.length === 0 ? null : memberChangesOfPlan(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
     hosts: hostReports(options, machines, state),
@@ -125,6 +137,7 @@ export function buildRunReport(
     ...(statements.length > 0 && { statements }),
     problems: withWayOut(problems),
     ...(waiting.length > 0 && { waiting: problems.length === 0 ? withWayOut(waiting) : waiting }),
+    ...(state.due !== undefined && { window: windowReport(cluster, state.due) }),
     diagnoses: state.diagnoses,
     dangers: mergeSentencesAcrossHosts(
       [
@@ -225,8 +238,15 @@ const failsAfterSteps = (state: RunState): boolean =>
   state.problems.every(isUnreachedHostProblem) &&
   failuresOfSkippedHosts(state).length > 0;
 
-/** For a run that is limited to some hosts or one service, returns the hosts that still differ from cluster.yaml. */
+/** For a `restart`, and for a deploy of some hosts or one service, returns the hosts that still differ from cluster.yaml. */
 function differingHostsOutsideRequest({ desired, request }: ReportOptions, { world, plan }: RunState): string[] {
+  if (request?.intent === 'restart' && world !== null) {
+    const { frontends, backends } = readOnlyView(desired.cluster, world);
+    return [
+      ...new Set([...frontends, ...backends].filter(needsNewContainerDefinition).map(({ host }) => host.address)),
+    ];
+  }
+
   const coversEverything = request === undefined || (request.hosts === null && request.service === null);
   if (coversEverything || request.intent !== 'converge' || world === null || plan === null) return [];
 
@@ -234,10 +254,20 @@ function differingHostsOutsideRequest({ desired, request }: ReportOptions, { wor
   return [...new Set(remainingSteps.flatMap(step => step.host ?? []))];
 }
 
-function waveReports({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
-  if (plan === null) return [];
+function windowReport(desired: ClusterJson, due: Due): WindowReport {
+  const { opening, planForWindow } = due;
+  const plan = planForWindow.problems.length > 0 ? { ...planForWindow, waves: [] } : withoutReadmissions(planForWindow);
+  return {
+    summary: dueSummary(due),
+    approval: approvalStateOf(due),
+    opens: opening === null ? null : new Date(opening.opensAtMs).toISOString(),
+    seconds: expectedPlanSeconds(plan),
+    waves: waveReports(desired, plan),
+  };
+}
 
-  const impact = availabilityImpactPerWave(desired.cluster, plan);
+function waveReports(desired: ClusterJson, plan: Plan): WaveReport[] {
+  const impact = availabilityImpactPerWave(desired, plan);
   return plan.waves.map((wave, index) => ({
     title: wave.title,
     steps: wave.steps.map(step => ({
@@ -412,17 +442,21 @@ const byName = (a: ServiceName | string, b: ServiceName | string): number => a.l
  */
 export function withoutBlacklistRemovalSteps(state: RunState): RunState {
   const { plan } = state;
-  const isPlannedReadmission = readmissionDetector();
   const isRecordedReadmission = readmissionDetector();
-  const waves = plan?.waves
-    .map(wave => ({ ...wave, steps: wave.steps.filter(step => !isPlannedReadmission(step)) }))
-    .filter(({ steps }) => steps.length > 0);
 
   return {
     ...state,
-    plan: plan && { ...plan, waves: waves ?? [] },
+    plan: plan && withoutReadmissions(plan),
     records: state.records.filter(({ step, outcome }) => !isRecordedReadmission(step) || outcome !== 'done'),
   };
+}
+
+function withoutReadmissions(plan: Plan): Plan {
+  const isReadmission = readmissionDetector();
+  const waves = plan.waves
+    .map(wave => ({ ...wave, steps: wave.steps.filter(step => !isReadmission(step)) }))
+    .filter(({ steps }) => steps.length > 0);
+  return { ...plan, waves };
 }
 
 /**

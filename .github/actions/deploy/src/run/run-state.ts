@@ -3,6 +3,7 @@ import type { RemedyPlace } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
 import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
+import type { Due } from '../planner/due/due.ts';
 import type { Approval } from '../planner/plan/approval.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import type { NewestBackups } from '../planner/verify/backups.ts';
@@ -69,6 +70,8 @@ export interface RunState {
   postponed: readonly PostponedChange[];
   /** The steps that the run leaves for the restart window; absent if there are none. */
   approvalForWindow?: Approval;
+  /** Absent unless a node waits for the restart window. */
+  due?: Due;
   findings: readonly Deviation[];
   diagnoses: readonly Diagnosis[];
   logs: readonly FetchedLog[];
@@ -94,6 +97,8 @@ export interface RunState {
 export interface RunSecrets {
   readonly ofBucket: SecretChanges;
   readonly ofNodes: SecretChanges;
+  /** The variables with a new secret that a node does not get, because it starts with its earlier settings. */
+  readonly waiting: readonly string[];
   /** The machines and the service to which the run is limited. Advice keeps that limit. */
   readonly scope: RemedyPlace;
 }

@@ -5,23 +5,21 @@ import { nullOnDeployError, type Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
+import { withoutDeviationsThatWait, withUndeployedChangesAsWarnings } from '../planner/due/now/what-runs-now.ts';
+import { withClosedWindow } from '../planner/due/waiting-work.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { withLimitedAdvice } from '../planner/rules/least-repair.ts';
 import { mayHaltLoads } from '../planner/rules/loads/loads.ts';
-import {
-  type Deviation,
-  demoteExpectedDeviationsToWarnings,
-  withoutDeviationsThatWaitForWindow,
-} from '../planner/verify/deviation.ts';
+import { type Deviation, demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
 import { healthDeviations } from '../planner/verify/health-deviations.ts';
 import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
 import { loadReporterOf, reportHaltedLoads, reportOpenLoads } from '../planner/verify/loads.ts';
 import { verifyCluster } from '../planner/verify/verify.ts';
-import { readOnlyView } from '../planner/world/cluster-view.ts';
+import { buildView, EMPTY_RUN_PROGRESS, FULL_DEPLOY, readOnlyView } from '../planner/world/cluster-view.ts';
 import { LOAD_KINDS, listedLoads, resumesLoads } from '../planner/world/loads/load-jobs.ts';
 import { newestOpenRuns } from '../planner/world/runs/succession.ts';
 import { failuresAmongPostponedChanges, type Step } from '../planner/world/step.ts';
-import { nodeKey, type World } from '../planner/world/world.ts';
+import { isClusterLocked, nodeKey, type World } from '../planner/world/world.ts';
 import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { applyPlan, cleanUpAfterEarlyEnd } from './apply.ts';
@@ -78,13 +76,14 @@ import { fallbackReportForKilledRun, recordRun } from './records/audit-records.t
 import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './records/open-run-recorder.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { jobWaiterOfRun, type RunningJobWaiter, waitBeforeScheduledRollout } from './waits/job-waits.ts';
-import { withWindowDecided } from './windows/window-clock.ts';
 import {
   checkScheduleIsNotHeld,
   checkWaitingStepsAreApproved,
+  endApprovalBeforeStop,
   settleRestartWindow,
   withApprovalForWindow,
-} from './windows/window-steps.ts';
+} from './windows/settle-window.ts';
+import { withWindowDecided } from './windows/window-clock.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (
@@ -179,7 +178,7 @@ async function showStatus(run: Run, observed: World): Promise<void> {
 
   updateRunState(state, { problems: otherClusterProblems(cluster, world) });
   const { request } = withWindowDecided(options, world);
-  if (!isLocked(world)) updateRunState(state, planUndeployedChanges(cluster, world, request, state.problems));
+  if (!isClusterLocked(world)) updateRunState(state, planUndeployedChanges(cluster, world, request, state.problems));
   updateRunState(state, { secrets: await compareSecrets(options, run.machines, world, { waves: [] }) });
 
   await verifyClusterAndBackups(run, state.plan?.waves.flatMap(wave => wave.steps) ?? []);
@@ -187,7 +186,7 @@ async function showStatus(run: Run, observed: World): Promise<void> {
 
 async function findDrift(run: Run, observed: World): Promise<void> {
   // Another run is changing the cluster, so differences are no drift.
-  if (isLocked(observed)) {
+  if (isClusterLocked(observed)) {
     Object.assign(run.state, { explicitOutcome: 'locked', problems: [] });
     return;
   }
@@ -382,6 +381,7 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   const unapprovedWait = await checkWaitingStepsAreApproved({ options, machines, state });
   if (unapprovedWait !== null) return [unapprovedWait];
 
+  await endApprovalBeforeStop({ options, machines, state });
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
   const recorder = await OpenRunRecorder.create(options, machines, { world, plan, report: report() });
   run.recorder = recorder;
@@ -472,9 +472,6 @@ function healthOf({ desired }: RunOptions, world: World): Deviation[] {
 
 const isWarning = ({ severity }: Deviation): boolean => severity === 'warning';
 
-const isLocked = (world: World): boolean =>
-  Object.values(world.hosts).some(answer => answer.known && answer.value.lock !== null);
-
 /** @param undeployed the steps that a deploy would take; the differences that they would remove are only warnings */
 async function verifyClusterAndBackups(run: Run, undeployed: readonly Step[]): Promise<void> {
   const deviations = deviationsOf(run, undeployed);
@@ -502,10 +499,16 @@ function deviationsOf({ options, state }: Run, undeployed: readonly Step[]): rea
 
   const { cluster } = options.desired;
   const verified = verifyCluster(cluster, worldBefore, world, new Set(touchedNodes));
-  const allDeviations = withLimitedAdvice(
-    readOnlyView(cluster, world),
-    withoutDeviationsThatWaitForWindow(verified, postponed),
-  );
+  const view = buildView({
+    desired: cluster,
+    world,
+    request: withClosedWindow(FULL_DEPLOY),
+    progress: EMPTY_RUN_PROGRESS,
+  });
+  const due = cluster.restart_window === undefined ? verified : withoutDeviationsThatWait(view, verified);
+  const own = options.request.intent === 'converge' ? due : withUndeployedChangesAsWarnings(view, due);
+
+  const allDeviations = withLimitedAdvice(readOnlyView(cluster, world), own);
   const deviations = demoteExpectedDeviationsToWarnings(allDeviations, [...postponed, ...undeployed]);
   // If the leader cannot be asked, the run's problems say so already.
   return problems.length === 0 ? deviations : deviations.filter(({ kind }) => kind !== 'unknown');

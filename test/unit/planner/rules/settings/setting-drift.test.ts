@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { keepsItsSecrets } from '#deploy/planner/due/now/what-runs-now.ts';
+import { withClosedWindow } from '#deploy/planner/due/waiting-work.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { exploreStates } from '#deploy/planner/prove/prove.ts';
+import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
 import {
   manuallyChangedSettingWarnings,
@@ -12,6 +14,7 @@ import type { RunningSetting } from '#deploy/planner/world/settings/conf-sources
 import { findSettingDrift, groupDrift } from '#deploy/planner/world/settings/setting-drift.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
+import { withContainer } from '../../plan/worlds.ts';
 import { Compiled } from '../../world/compiled.ts';
 
 const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
@@ -203,5 +206,79 @@ describe('default_replication_num', () => {
     expect(groupDrift(readOnlyView(three.desired.cluster, world), () => true)).toMatchObject([
       { howToKeepValue: 'The compiler writes this setting, so `fe_conf` cannot keep it.' },
     ]);
+  });
+});
+
+describe('while a restart waits for the window', () => {
+  const closed = withClosedWindow(FULL_DEPLOY);
+  const running = [
+    shows('qe_slow_log_ms', '5000'),
+    shows('authentication_ldap_simple_bind_root_dn', 'blue'),
+    shows('mv_plan_cache_expire_interval_sec', '86400'),
+  ];
+  const larger = (conf: string, more = '') =>
+    new Compiled(`defaults: { fe_conf: { ${conf} }, resources: { fe_heap: 1G }${more} }\n`);
+  const atNoon = ({ desired }: Compiled, world: World) => makePlan(desired.cluster, world, closed);
+  const setAtNoon = (to: Compiled, world: World): string[] =>
+    atNoon(to, world).waves.flatMap(({ steps }) =>
+      steps.flatMap(({ action, reason }) => (action === 'set' ? reason : [])),
+    );
+  const from = new Compiled();
+
+  it.each([
+    ['a larger heap', larger('qe_slow_log_ms: 3000')],
+    ['an upgrade', new Compiled('defaults: { fe_conf: { qe_slow_log_ms: 3000 } }\n', { version: '4.1.9' })],
+  ])('a live setting does not wait behind %s, and is set once', (_name, to) => {
+    const world = meets(to, running, { from, logged: [] });
+
+    expect(setAtNoon(to, world)).toEqual(hosts.map(() => 'qe_slow_log_ms 5000 → 3000'));
+    expect(setAtNoon(to, atNoon(to, world).worldAfter)).toEqual([]);
+    expect(setAtNoon(to, meets(to, [shows('qe_slow_log_ms', '3000')], { from }))).toEqual([]);
+    expect(provePlan(to.desired.cluster, world, closed, atNoon(to, world)).problem).toBeNull();
+  });
+
+  it('the same setting comes with the restart while the window is open', () => {
+    const to = larger('qe_slow_log_ms: 3000');
+    expect(told(to, meets(to, running, { from, logged: [] })).filter(step => step.startsWith('set'))).toEqual([]);
+  });
+
+  it('the revert of that setting sets it back, and blames nobody', () => {
+    const to = larger('');
+    const seen = hosts.reduce(
+      (world, host) => withContainer(world, host, 'starrocks-fe', { settings_being_changed: ['qe_slow_log_ms'] }),
+      to.runningAs(from),
+    );
+    const shown = hosts.map(host => [`${host}/starrocks-fe`, knownValue([shows('qe_slow_log_ms', '3000')])]);
+    const texts = desiredAndDeployedFileReaders(to.desired, seen);
+    const setting_drift_by_node = findSettingDrift(to.desired.cluster, seen, texts, Object.fromEntries(shown));
+    const world = { ...seen, setting_drift_by_node };
+
+    expect([setAtNoon(to, world), byHand(to, world)]).toEqual([hosts.map(() => 'qe_slow_log_ms 3000 → 5000'), []]);
+  });
+
+  it.each([
+    [
+      'its secret',
+      larger(
+        'authentication_ldap_simple_bind_root_dn: green',
+        ', fe_secrets: { authentication_ldap_simple_bind_root_pwd: LDAP }',
+      ),
+    ],
+    [
+      'a line of its topic that needs the restart',
+      larger('mv_plan_cache_expire_interval_sec: 9, mv_plan_cache_max_size: 10'),
+    ],
+  ])('a live setting waits with %s', (_name, to) => {
+    expect(setAtNoon(to, meets(to, running, { from, logged: [] }))).toEqual([]);
+  });
+
+  it.each([
+    [false, 'its heap', larger('')],
+    [false, 'its release', new Compiled('', { version: '4.1.9' })],
+    [true, 'a setting', larger('qe_max_connection: 2048')],
+    [true, 'a variable', new Compiled('defaults: { fe_env: { KEY_ID: two } }\n')],
+  ])('it is %s that a node keeps its secrets at a restart by hand if it lacks %s', (keeps, _name, to) => {
+    const view = readOnlyView(to.desired.cluster, meets(to, [], { from }));
+    expect(view.frontends.map(node => keepsItsSecrets(view, node))).toEqual(hosts.map(() => keeps));
   });
 });

@@ -49,6 +49,11 @@ describe('a node needs a restart', () => {
     ],
     ['for one from a variable', '', 'defaults: { fe_secrets: { authentication_ldap_simple_bind_base_dn: LDAP } }\n'],
     [
+      'for an account whose password is a secret',
+      'defaults: { fe_secrets: { authentication_ldap_simple_bind_root_pwd: ONE } }\n',
+      'defaults: { fe_secrets: { authentication_ldap_simple_bind_root_pwd: TWO }, fe_conf: { authentication_ldap_simple_bind_root_dn: two } }\n',
+    ],
+    [
       'if its memory changes as well',
       '',
       `defaults: { fe_conf: { qe_slow_log_ms: 3000 }, resources: { fe_heap: 1G } }\n`,

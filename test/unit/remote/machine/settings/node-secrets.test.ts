@@ -76,7 +76,7 @@ describe('a user and its password', () => {
     secrets.addFiles(files);
     for (const node of nodes) files.set(node, secrets.fileFor(node));
     return checkSecretsAreOneSet(
-      { ofNodes: secrets.changesAtStartOf(new Set(nodes)), ofBucket: NOTHING, scope: {} },
+      { ofNodes: secrets.changesAtStartOf(new Set(nodes)), ofBucket: NOTHING, waiting: [], scope: {} },
       'restart',
     );
   }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { allServicesOf } from '../world/nodes/placement.ts';
 import { LOAD_ACTIONS, type Step, type StepAction } from '../world/step.ts';
 
@@ -139,14 +139,22 @@ export const needsApproval = ({ action }: Step): boolean => !AUXILIARY_ACTIONS.h
 
 const stepsOf = (waves: Waves['waves']): Step[] => waves.flatMap(wave => [...wave.steps]);
 
+const declaredDigestOf = (host: CompiledHost | undefined, { service }: Pick<Step, 'service'>): string | null =>
+  host === undefined ? null : (allServicesOf(host).find(({ name }) => name === service)?.digest ?? host.digest);
+
+/** Whether a step that was approved for another commit means the same in this one. */
+export const isForDeclaredDefinition = ({ hosts }: ClusterJson, step: ApprovedStep): boolean =>
+  declaredDigestOf(
+    hosts.find(({ address }) => address === step.host),
+    step,
+  ) === step.digest;
+
 /** The steps in the form of an approval, sorted and without duplicates: the same steps always give the same digest. */
 function toApprovedSteps(desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
   const hostsByAddress = new Map(desired.hosts.map(host => [host.address, host]));
 
   const approvedSteps = steps.filter(needsApproval).map((step): ApprovedStep => {
-    const host = step.host === null ? undefined : hostsByAddress.get(step.host);
-    const service = host && allServicesOf(host).find(({ name }) => name === step.service);
-    const digest = service?.digest ?? host?.digest ?? null;
+    const digest = declaredDigestOf(hostsByAddress.get(step.host ?? ''), step);
     return { host: step.host, service: step.service, action: step.action, digest, outage: step.outage };
   });
 

@@ -95,10 +95,12 @@ import {
   postponeNewContainersRule,
   recreateLostContainersRule,
   recreateLostFollowersRule,
+  refuseLeaderlessReleaseRule,
 } from '../rules/releases/lost-containers.ts';
 import { stopReadingNewerJournalRule } from '../rules/releases/newer-journal.ts';
 import { saveNewestReleaseRule } from '../rules/releases/newest-release.ts';
 import { patchStuckFollowersRule } from '../rules/releases/patch-without-leader.ts';
+import { postponeUncoveredReleaseChangeRule } from '../rules/releases/release-refusals.ts';
 import {
   awaitUpgradedFollowersRule,
   changeReleaseOfCrashingFollowerRule,
@@ -127,6 +129,7 @@ import {
   postponeVolumeWithOutdatedKeysRule,
   replaceFilesWithoutRestartRule,
   saveFrontendPeerListsRule,
+  setAheadOfRestartRule,
   skipDuringReleaseChange,
   sqlReconcileRule,
 } from '../rules/settings/without-restart.ts';
@@ -233,6 +236,7 @@ const GET_A_LEADER: readonly Rule[] = [
   refuseIfMetadataMajorityLostRule,
   upgradeStrandedFollowersRule,
   recreateLostFollowersRule,
+  refuseLeaderlessReleaseRule,
   patchStuckFollowersRule,
   coldStartFollowersRule,
   changeReleaseOfCrashingFollowerRule,
@@ -306,7 +310,9 @@ const ROLL_OUT: readonly Rule[] = [
   copyBackendDataRule,
   rollingRestartRule,
   postponeUntilWindowRule,
+  postponeUncoveredReleaseChangeRule,
   postponeNewContainersRule,
+  skipDuringReleaseChange(setAheadOfRestartRule),
   replaceFilesWithoutRestartRule,
   saveFrontendPeerListsRule,
   claimFoldersRule,

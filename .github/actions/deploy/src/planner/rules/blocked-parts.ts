@@ -55,7 +55,8 @@ export const withoutBlockedParts = memoize((view: ClusterView): PartialRun => {
 
   const skippedNodes = [...view.frontends, ...view.backends]
     .filter(node => refusals.some(refusal => holdsNodeBack(refusal, node)))
-    .map(({ key }) => key);
+    .map(({ key }) => key)
+    .concat(request.skippedNodes ?? []);
   const hosts = remainingAddresses(view, refusals, skippedNodes);
 
   const narrowedRequest = { ...request, hosts, skippedNodes };

@@ -2,11 +2,13 @@
  * A run without `--hosts` also restarts healthy nodes, or deploys every change that waits. So advice for the trouble of
  * a node names that node. Advice that edits cluster.yaml stays as it is, because a merge deploys everything.
  */
+
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { wordsOfSpelledCommand } from '#compiler/diagnostics/command-text.ts';
 import { type Advice, anyOf, command, type Remedy, type RemedyPlace, wordsOfRemedy } from '#compiler/health/way-out.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { mayReleaseChangeWait } from '../due/now/what-runs-now.ts';
 import type { Deviation } from '../verify/deviation.ts';
 import { type ClusterView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
 import { isDown } from '../world/nodes/node-state.ts';
@@ -35,7 +37,12 @@ export function limitAdvice(view: ClusterView, advice: Advice, troubled: readonl
     if (quoted === undefined && verb !== 'start') return remedy;
 
     // A release changes on all machines or on none.
-    if (verb === 'deploy' && troubled.length > 0 && pendingVersionChange(view) !== null) {
+    if (
+      verb === 'deploy' &&
+      troubled.length > 0 &&
+      pendingVersionChange(view) !== null &&
+      !mayReleaseChangeWait(view)
+    ) {
       changesRelease = true;
       return remedy;
     }

@@ -2,7 +2,6 @@ import { bracketIpv6 } from '#compiler/contract/address.ts';
 import type { HealthCheck, HealthLevel } from '#compiler/health/health-check.ts';
 import type { Advice } from '#compiler/health/way-out.ts';
 import type { SqlConfigDeviation } from '../world/by-sql/reconciler-types.ts';
-import type { Refusal } from '../world/refusal.ts';
 
 export type DeviationKind =
   | 'no-leader'
@@ -104,34 +103,6 @@ export const demoteExpectedDeviationsToWarnings = (
     const isExpected = FIXED_BY_A_CHANGE.has(deviation.kind) && changes.some(isAboutHostOf(deviation));
     return isExpected ? { ...deviation, severity: 'warning' } : deviation;
   });
-
-/** Deviations that only say that a node still awaits its restart or its removal. */
-const ENDED_IN_WINDOW: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>([
-  'stranger',
-  'wrong-role',
-  'wrong-version',
-  'wrong-ports',
-]);
-
-/**
- * Leaves out the deviations that a change ends once the restart window opens. The report lists that change with its time,
- * and the hint of the deviation, to deploy again, would be wrong.
- */
-export function withoutDeviationsThatWaitForWindow(
-  deviations: readonly Deviation[],
-  postponed: readonly Refusal[],
-): readonly Deviation[] {
-  const waiting = postponed.filter(({ code }) => code === 'E_WINDOW');
-  const ends = (deviation: Deviation, change: Refusal): boolean =>
-    // A node that leaves has only its address and port as a name.
-    deviation.kind === 'stranger'
-      ? isAboutHostOf(deviation)(change)
-      : deviation.node === `${change.host}/${change.service}`;
-
-  return deviations.filter(
-    deviation => !ENDED_IN_WINDOW.has(deviation.kind) || !waiting.some(change => ends(deviation, change)),
-  );
-}
 
 /** Returns whether a change is on the machine of this deviation. */
 export const isAboutHostOf =

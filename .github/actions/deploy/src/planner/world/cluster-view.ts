@@ -32,7 +32,7 @@ export interface RunRequest {
   /** The only service that the run may change on these hosts, or null for all. */
   readonly service: ServiceName | null;
   readonly intent: PlannerIntent;
-  /** Nodes that the planner leaves out because a guard refuses them, by `address/service`. */
+  /** Nodes that the planner leaves out because a guard refuses them or nobody has approved their change, by `address/service`. */
   readonly skippedNodes?: readonly string[];
   /** Only for a deploy: it may neither restart nor remove a node that works. */
   readonly isWindowClosed?: boolean;

@@ -215,6 +215,8 @@ export interface SettingDrift {
   readonly may_be_default?: true;
   /** The value comes from a line that a person has edited on the machine. */
   readonly is_hand_edit?: true;
+  /** No drift: cluster.yaml has a new value, which the node can take before its container gets the new conf file. */
+  readonly is_undeployed?: true;
 }
 
 export interface MemoryChange {
@@ -229,6 +231,9 @@ export interface MemoryChange {
    */
   readonly from_digest?: string;
 }
+
+export const isClusterLocked = ({ hosts }: World): boolean =>
+  Object.values(hosts).some(answer => answer.known && answer.value.lock !== null);
 
 /** Stands for a machine that no run looks at. A person has vouched for it. */
 export const IN_MAINTENANCE = unknownWithReason('it is in maintenance');

@@ -8,6 +8,7 @@ import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
+import { mayCallChangesOff, withCalledOffChanges } from '../../planner/review/called-off.ts';
 import { describeHostKeyChanges } from '../../planner/review/config-changes.ts';
 import { onlyFromEarlierCommit } from '../../planner/review/earlier-base.ts';
 import { type Review, reviewChange } from '../../planner/review/review.ts';
@@ -62,7 +63,9 @@ export async function reviewChangesSinceCommit(base: string, input: ComparedPath
 
   const before = newest === undefined || replacesSample(newest.cluster, head, keys) ? null : newest;
   const result = { found: reviewSince(before), head, before: before?.cluster ?? null, keys, isStale, forgery };
-  if (before === null || result.found.problems.length === 0) return result;
+  if (before === null) return result;
+  if (result.found.problems.length === 0)
+    return { ...result, found: (await findCallOff(result.found, before, states, reviewSince)) ?? result.found };
 
   // Git does not know which merges were deployed.
   for await (const earlier of states) {
@@ -73,6 +76,27 @@ export async function reviewChangesSinceCommit(base: string, input: ComparedPath
   }
 
   return result;
+}
+
+/** Each of these commits costs one more review. */
+const MAX_WAITING_COMMITS = 10;
+
+/** Returns the review of a change that takes back one of the last commits under a restart window; null for any other. */
+async function findCallOff(
+  review: Review,
+  base: CommittedState,
+  earlierStates: AsyncIterable<CommittedState>,
+  reviewSince: (state: CommittedState) => Review,
+): Promise<Review | null> {
+  if (base.cluster.restart_window === undefined || !mayCallChangesOff(review)) return null;
+
+  let commitCount = 0;
+  for await (const earlier of earlierStates) {
+    const callingOff = withCalledOffChanges(review, reviewSince(earlier));
+    const isLast = earlier.cluster.restart_window === undefined || ++commitCount === MAX_WAITING_COMMITS;
+    if (callingOff !== null || isLast) return callingOff;
+  }
+  return null;
 }
 
 async function readHead(

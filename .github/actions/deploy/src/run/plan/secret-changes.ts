@@ -3,12 +3,13 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import type { RemedyPlace } from '#compiler/health/way-out.ts';
+import { DEPLOY, type RemedyPlace, way } from '#compiler/health/way-out.ts';
 import { nullOnDeployError, type Problem } from '../../base/error.ts';
 import type { PlannerIntent, Verb } from '../../base/verbs.ts';
+import { keepsItsSecrets } from '../../planner/due/now/what-runs-now.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { unableToLeadProblems } from '../../planner/rules/settings/able-to-lead.ts';
-import { buildView, EMPTY_RUN_PROGRESS } from '../../planner/world/cluster-view.ts';
+import { buildView, EMPTY_RUN_PROGRESS, readOnlyView } from '../../planner/world/cluster-view.ts';
 import { planProblem, type Refusal } from '../../planner/world/refusal.ts';
 import {
   adviceForOutdatedSecrets,
@@ -16,7 +17,12 @@ import {
   describeOutdatedSecrets,
 } from '../../planner/world/settings/outdated-secrets.ts';
 import { nodeKey, type World } from '../../planner/world/world.ts';
-import { declaredSecretsOf, readSecretsFiles, type SecretChanges } from '../../remote/machine/settings/node-secrets.ts';
+import {
+  declaredSecretsOf,
+  type NodeSecrets,
+  readSecretsFiles,
+  type SecretChanges,
+} from '../../remote/machine/settings/node-secrets.ts';
 import { outdatedApprovalProblem } from '../inputs/approval.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions, RunSecrets } from '../run-state.ts';
@@ -34,23 +40,35 @@ export async function compareSecrets(
   const steps = waves.flatMap(wave => wave.steps);
   if (steps.length > 0) await readNodeSecrets(options.desired.cluster, machines, world);
 
+  const { nodeSecrets } = machines;
+  const { renewing, keeping } = startingNodesOf({ waves }, nodeSecrets);
+
   const ofBucket = compareBucketKeys(options, world);
   const { hosts, service } = options.request;
   return {
     scope: { ...(hosts !== null && { host: [...hosts].join(',') }), ...(service !== null && { service }) },
-    ofNodes: machines.nodeSecrets.changesAtStartOf(startingNodesOf({ waves })),
+    ofNodes: nodeSecrets.changesAtStartOf(renewing),
+    waiting: nodeSecrets.changesAtStartOf(keeping).changed,
     ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [], fresh: [] },
   };
 }
 
-const startingNodesOf = ({ waves }: Pick<Plan, 'waves'>): Set<string> =>
-  new Set(
-    waves
-      .flatMap(({ steps }) => steps.flatMap(step => step.operations))
-      .flatMap(operation =>
-        operation.kind === 'activate' || operation.kind === 'restart' ? nodeKey(operation.host, operation.service) : [],
-      ),
-  );
+/** Returns the nodes that the plan starts: with the secrets of the run, and with those that they have. */
+function startingNodesOf(
+  { waves }: Pick<Plan, 'waves'>,
+  nodeSecrets: NodeSecrets,
+): Record<'renewing' | 'keeping', Set<string>> {
+  const operations = waves.flatMap(({ steps }) => steps.flatMap(step => step.operations));
+  const nodesWith = (kind: 'activate' | 'restart'): string[] =>
+    operations.flatMap(operation => (operation.kind === kind ? nodeKey(operation.host, operation.service) : []));
+
+  const restarting = nodesWith('restart');
+  const renewing = new Set([
+    ...nodesWith('activate'),
+    ...restarting.filter(node => !nodeSecrets.keepsFileAtRestart(node)),
+  ]);
+  return { renewing, keeping: new Set(restarting.filter(node => !renewing.has(node))) };
+}
 
 /** Refuses a plan that gives an FE a secret with which it cannot lead. Call `compareSecrets` first, which reads them. */
 export function checkSecretsLetFrontendsLead(
@@ -59,7 +77,7 @@ export function checkSecretsLetFrontendsLead(
   world: World,
   plan: Pick<Plan, 'waves'>,
 ): Refusal[] {
-  const starting = startingNodesOf(plan);
+  const starting = startingNodesOf(plan, nodeSecrets).renewing;
   if (starting.size === 0) return [];
 
   return unableToLeadProblems(buildView({ desired: desired.cluster, world, request, progress: EMPTY_RUN_PROGRESS }), {
@@ -68,8 +86,12 @@ export function checkSecretsLetFrontendsLead(
   });
 }
 
-async function readNodeSecrets({ hosts }: ClusterJson, machines: ClusterMachines, world: World): Promise<void> {
-  const hostsWithSecrets = hosts.filter(
+async function readNodeSecrets(desired: ClusterJson, machines: ClusterMachines, world: World): Promise<void> {
+  const view = readOnlyView(desired, world);
+  const keeping = [...view.frontends, ...view.backends].filter(node => keepsItsSecrets(view, node));
+  machines.nodeSecrets.keepFilesOf(keeping.map(({ key }) => key));
+
+  const hostsWithSecrets = desired.hosts.filter(
     host => declaredSecretsOf(host).length > 0 && world.hosts[host.address]?.known === true,
   );
   await Promise.all(
@@ -106,11 +128,22 @@ function outdatedProblem({ outdated }: SecretChanges, verb: 'deploy' | 'restart'
   ];
 }
 
-/** Returns what a run leaves undone because it keeps the cluster's newer secrets. Only a deploy sets bucket keys. */
-export const withheldSecrets = ({ ofBucket, ofNodes, scope }: RunSecrets, intent: PlannerIntent): Refusal[] => [
+/** Returns what a run leaves undone because it keeps the cluster's secrets. Only a deploy sets bucket keys. */
+export const withheldSecrets = (
+  { ofBucket, ofNodes, waiting, scope }: RunSecrets,
+  intent: PlannerIntent,
+): Refusal[] => [
   ...(intent === 'converge' ? outdatedProblem(ofBucket, 'deploy', scope) : []),
   ...outdatedProblem(ofNodes, 'restart', scope),
+  ...waitingSecretProblem(waiting),
 ];
+
+function waitingSecretProblem(variables: readonly string[]): Refusal[] {
+  if (variables.length === 0) return [];
+
+  const message = `The new secret in ${joinWithAnd(variables)} waits with settings that are not deployed yet, because they may work only together.`;
+  return [planProblem('E_SECRET_WAITS', null, message, way`The node gets both from the ${DEPLOY} that restarts it.`)];
+}
 
 /** Refuses a run that has both new and replaced values. Only a person knows whether they belong together. */
 export function checkSecretsAreOneSet({ ofBucket, ofNodes, scope }: RunSecrets, verb: Verb): Refusal | null {

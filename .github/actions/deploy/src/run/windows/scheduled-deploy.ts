@@ -1,13 +1,13 @@
 /** A scheduled run is an ordinary deploy, which is held to the approval that an earlier deploy has left for it. */
 
 import { presentOpening } from '../../base/window-times.ts';
+import { runThatHoldsSchedule, SCHEDULE_IS_HELD } from '../../planner/due/held-schedule.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDeclaredState } from '../../remote/repository/declared-state.ts';
 import { personOfRun } from '../../report/audit-record.ts';
 import { encodeApproval } from '../inputs/approval.ts';
 import { clusterMachinesForHosts } from '../machines/cluster-machines.ts';
 import { prepareRunWithoutSql, type RunInput } from '../prepare-run.ts';
-import { runThatHoldsSchedule, SCHEDULE_IS_HELD } from './held-schedule.ts';
 import { type ApprovalRecord, frontendHostsOf, isForThisCheckout, readApprovalRecord } from './window-record.ts';
 
 export type ScheduledWork =

@@ -6,8 +6,13 @@ import {
   openingForRollout,
   presentOpening,
 } from '../../base/window-times.ts';
+import {
+  expectedPlanSeconds,
+  nodesOfScheduledRun,
+  planInOpenWindow,
+  withClosedWindow,
+} from '../../planner/due/waiting-work.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
-import { expectedPlanSeconds, planInOpenWindow, withClosedWindow } from '../../planner/plan/window-plan.ts';
 import type { RunRequest } from '../../planner/world/cluster-view.ts';
 import type { World } from '../../planner/world/world.ts';
 import type { RunOptions } from '../run-state.ts';
@@ -19,22 +24,30 @@ const PUNCTUAL_RUN_MINUTES = 15;
 const JOB_START_MINUTES = 5;
 
 /** Returns the window that holds for this run; undefined for a repair command, and for a person's override. */
-export const windowOfRun = ({ desired, request, windowUse }: RunOptions): string | undefined =>
+const windowOfRun = ({ desired, request, windowUse }: RunOptions): string | undefined =>
   request.intent === 'converge' && windowUse !== 'ignore' ? desired.cluster.restart_window : undefined;
 
 /** Closes the window for the whole run, unless its rollout may begin now. */
 export function withWindowDecided(options: RunOptions, world: World, nowMs = Date.now()): RunOptions {
   const window = windowOfRun(options);
-  if (window === undefined || mayRolloutBegin(options, window, world, nowMs)) return options;
-  return { ...options, request: withClosedWindow(options.request) };
+  if (window === undefined) return options;
+
+  const { desired, approval, windowUse } = options;
+  const isScheduled = windowUse === 'only-waiting' && approval !== null;
+  const request = isScheduled
+    ? { ...options.request, ...nodesOfScheduledRun(desired.cluster, world, approval) }
+    : options.request;
+  const mayBegin = mayRolloutBegin({ ...options, request }, window, world, nowMs);
+  return { ...options, request: mayBegin ? request : withClosedWindow(request) };
 }
 
 function mayRolloutBegin(options: RunOptions, window: string, world: World, nowMs: number): boolean {
   const { mode, desired, request, windowUse } = options;
 
-  // A change is on time until its window has closed, so a drift check always sets it apart.
+  // A change is on time until its window has closed, so a command that checks the cluster always sets it apart.
   const opening = presentOpening(window, nowMs);
-  if (opening === null || VERB_DESCRIPTIONS[mode].watchesDrift) return false;
+  const { kind, watchesDrift } = VERB_DESCRIPTIONS[mode];
+  if (opening === null || watchesDrift || kind === 'observe') return false;
 
   const plan = planInOpenWindow(desired.cluster, world, request);
   const isOnSchedule = windowUse === 'only-waiting' && nowMs - opening.opensAtMs <= toleratedDelayMs(opening, plan);

@@ -6,7 +6,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
-import type { Opening } from '../../base/window-times.ts';
+import type { SavedApproval } from '../../planner/due/due.ts';
 import { type Approval, desiredStateDigest } from '../../planner/plan/approval.ts';
 import { majority } from '../../planner/world/nodes/member-rows.ts';
 import { stepTitle } from '../../planner/world/step.ts';
@@ -20,7 +20,7 @@ import { keepTaskRecord } from '../records/task-records.ts';
 import type { RunOptions } from '../run-state.ts';
 
 /** Approved steps, and the opening of the window in which they are due. */
-export interface WaitingSteps {
+interface WaitingSteps {
   readonly format: 1;
   readonly approval: Approval;
   /** ISO 8601. */
@@ -35,7 +35,7 @@ interface WindowRecord extends AuditRecord {
 
 export type ApprovalRecord = WindowRecord & { readonly waiting_steps: WaitingSteps };
 
-export const waitingStepsIn = ({ opensAtMs, closesAtMs }: Opening, approval: Approval): WaitingSteps => ({
+const waitingStepsOf = ({ opening: { opensAtMs, closesAtMs }, approval }: SavedApproval): WaitingSteps => ({
   format: 1,
   approval,
   opens: new Date(opensAtMs).toISOString(),
@@ -75,6 +75,16 @@ export async function readApprovalRecord(
     : null;
 }
 
+/** Returns the approval that is in force as the planner reads it; null if none is. @throws DeployError E_NO_MAJORITY */
+export async function readSavedApproval(options: RunOptions, machines: ClusterMachines): Promise<SavedApproval | null> {
+  const record = await readApprovalRecord(options, machines);
+  if (record === null) return null;
+
+  const { approval, opens, closes } = record.waiting_steps;
+  const opening = { opensAtMs: Date.parse(opens), closesAtMs: Date.parse(closes) };
+  return { approval, opening, isForThisCheckout: await isForThisCheckout(options, record) };
+}
+
 /** Whether the approval is for this checkout. A later commit that changes generated/ needs its own, even if it is reverted. */
 export async function isForThisCheckout(options: RunOptions, record: ApprovalRecord): Promise<boolean> {
   const { commit, waiting_steps } = record;
@@ -89,12 +99,13 @@ export async function isForThisCheckout(options: RunOptions, record: ApprovalRec
   return changeCount !== null && Number(changeCount) <= 1;
 }
 
-/** @param steps null to end the approval that is in force @throws DeployError E_NO_MAJORITY */
+/** @param saved null to end the approval that is in force @throws DeployError E_NO_MAJORITY */
 export async function writeWindowRecord(
   options: RunOptions,
   machines: ClusterMachines,
-  steps: WaitingSteps | null,
+  saved: SavedApproval | null,
 ): Promise<void> {
+  const steps = saved && waitingStepsOf(saved);
   const { desired, provenance, reason, authorization, secrets } = options;
   const now = new Date().toISOString();
   const approved = steps?.approval.steps ?? [];

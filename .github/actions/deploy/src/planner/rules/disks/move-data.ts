@@ -2,6 +2,7 @@ import type { BeService, CompiledHost, FeService } from '#compiler/contract/clus
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
 import { type Advice, anyOf, DEPLOY, revertKey, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
+import { waitsForWindow } from '../../due/now/what-runs-now.ts';
 import { backendDataBytes } from '../../world/byte-sizes.ts';
 import {
   type BeNode,
@@ -33,7 +34,6 @@ import type { PlannerDecision, Step } from '../../world/step.ts';
 import { pendingVersionChange } from '../releases/release-turns.ts';
 import { nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';
 import { describeDataMoves } from '../restarts/restart-reasons.ts';
-import { waitsForWindow } from '../restarts/restart-window.ts';
 import { postponeChanges, runStepsDecisionOrNull } from '../rule.ts';
 import { nodeStep } from '../step-builders.ts';
 import { waitUntil } from '../wait-limit.ts';

@@ -39,7 +39,12 @@ import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { beginsToSkipEntries, stopsSkippingEntries } from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
-import { nodeNeedsVersionChange, pendingVersionChange, turnOf } from '../releases/release-turns.ts';
+import {
+  nodeNeedsVersionChange,
+  pendingVersionChange,
+  turnOf,
+  waitingVersionChange,
+} from '../releases/release-turns.ts';
 import { isBalancingSuspended } from '../releases/upgrade.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
 import {
@@ -193,8 +198,8 @@ export function coldStartFollowersRule(view: ClusterView): PlannerDecision | nul
       node.state.data === 'current' && formerAddress(node) === null && votesByMetadata(node) && canBeStarted(node),
   );
 
-  const isUpgrade = pendingVersionChange(view)?.direction === 'upgrade';
-  const heldBack = isUpgrade ? stoppedFollowers.filter(node => turnOf(view, node) === 'wait') : [];
+  const keepsRelease = pendingVersionChange(view)?.direction === 'upgrade' || waitingVersionChange(view) !== null;
+  const heldBack = keepsRelease ? stoppedFollowers.filter(node => turnOf(view, node) === 'wait') : [];
   const refusal = refuseUpgradeByStart(view, heldBack);
   if (refusal !== null) return refusal;
 

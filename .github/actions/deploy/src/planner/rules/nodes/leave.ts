@@ -1,5 +1,6 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
+import { waitsForWindow } from '../../due/now/what-runs-now.ts';
 import {
   allBackends,
   type BeNode,
@@ -37,7 +38,6 @@ import { whileBlacklisted } from '../restarts/blacklist.ts';
 import { runningLeader } from '../restarts/leader-first.ts';
 import { OUTAGE_ADVICE, OUTAGE_WITHOUT_MAJORITY } from '../restarts/outage.ts';
 import { frontendStopOrder } from '../restarts/restart-strategies.ts';
-import { waitsForWindow } from '../restarts/restart-window.ts';
 import { postponeChanges, runStepsDecisionOrNull } from '../rule.ts';
 import {
   asideMetadataOperation,

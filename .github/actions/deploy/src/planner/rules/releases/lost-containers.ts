@@ -11,16 +11,24 @@ import {
 } from '../../world/cluster-view.ts';
 import { earlierDefinitionOf, type InstalledDefinition } from '../../world/machines/installed-definition.ts';
 import { formerAddress } from '../../world/machines/moved-machines.ts';
-import { isDown } from '../../world/nodes/node-state.ts';
+import { DIAGNOSE } from '../../world/nodes/node-advice.ts';
+import { isCrashLooping, isDown } from '../../world/nodes/node-state.ts';
 import { dataFoldersOf } from '../../world/nodes/placement.ts';
+import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem } from '../../world/refusal.ts';
 import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
 import { asFailingPostponedChange, type PlannerDecision, type PostponedChange, type Step } from '../../world/step.ts';
-import { IGNORE_WINDOW, willReleaseChangeWait } from '../restarts/restart-window.ts';
-import { postponeChanges, type Rule, runStepsDecisionOrNull } from '../rule.ts';
+import { IGNORE_WINDOW } from '../restarts/restart-window.ts';
+import {
+  postponeChanges,
+  type Rule,
+  refuseIfAnyProblems,
+  refuseWithNodeProblem,
+  runStepsDecisionOrNull,
+} from '../rule.ts';
 import { nodeStep, pullImageOperation } from '../step-builders.ts';
-import { pendingVersionChange } from './release-turns.ts';
+import { waitingVersionChange } from './release-turns.ts';
 
 /*
  * A container of the declared definition has the declared release, so it would begin a release change that waits for the
@@ -30,8 +38,7 @@ import { pendingVersionChange } from './release-turns.ts';
 type Node = FeNode | BeNode;
 
 /** Returns the release that all nodes run until the window opens; null unless a release change waits for that. */
-const releaseUntilWindow = (view: ClusterView): string | null =>
-  willReleaseChangeWait(view) ? (pendingVersionChange(view)?.fromRelease ?? null) : null;
+const releaseUntilWindow = (view: ClusterView): string | null => waitingVersionChange(view)?.fromRelease ?? null;
 
 const nodesWithoutContainer = (view: ClusterView): Node[] =>
   [...view.frontends, ...view.backends].filter(
@@ -104,6 +111,23 @@ export const postponeNewContainersRule: Rule = view => {
 
   const failures = nodesWithoutContainer(view).map(node => impossibleRepair(view, node, release));
   return failures.length === 0 ? null : postponeChanges(failures);
+};
+
+/** Refuses the run if no FE can lead with the release that the cluster has. Only a person may change it for that. */
+export const refuseLeaderlessReleaseRule: Rule = view => {
+  const release = releaseUntilWindow(view);
+  if (release === null || view.rows !== null) return null;
+
+  const stuck = view.frontends.filter(
+    node => votesByMetadata(node) && isSelectedAndReachable(node) && (node.container === null || isCrashLooping(node)),
+  );
+  const [node] = stuck;
+  if (node === undefined || canElectLeaderWithout(view, stuck)) return null;
+  if (node.container === null) return refuseIfAnyProblems([impossibleRepair(view, node, release)]);
+
+  const message = `No FE leads, and ${node.key} keeps crashing with ${release}. The change to ${view.desired.version} waits for the restart window.`;
+  const advice = anyOf(way`If that release is the cure, run ${IGNORE_WINDOW}.`, DIAGNOSE);
+  return refuseWithNodeProblem(node, 'E_NO_LEADER', message, advice);
 };
 
 function impossibleRepair({ desired }: ClusterView, node: Node, release: string): PostponedChange {

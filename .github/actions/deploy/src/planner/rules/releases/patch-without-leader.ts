@@ -5,7 +5,7 @@ import { followersStuckWithOtherPatch, haveBackendsReachedSeries } from '../../w
 import type { Step } from '../../world/step.ts';
 import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { moveDataAndComposeUpOperations, nodeStep, observedContainerRef } from '../step-builders.ts';
-import { nodeNeedsVersionChange, pendingVersionChange, turnOf } from './release-turns.ts';
+import { nodeNeedsVersionChange, pendingVersionChange, turnOf, waitingVersionChange } from './release-turns.ts';
 
 /**
  * Gives the declared patch to the followers that cannot start, although the BEs do not have it yet. BEs change their
@@ -14,7 +14,7 @@ import { nodeNeedsVersionChange, pendingVersionChange, turnOf } from './release-
  */
 export const patchStuckFollowersRule: Rule = view => {
   const change = pendingVersionChange(view);
-  if (change?.direction !== 'upgrade') return null;
+  if (change?.direction !== 'upgrade' || waitingVersionChange(view) !== null) return null;
 
   const waitsForBackends = (node: FeNode) => ['keep-old', 'wait'].includes(turnOf(view, node));
   const followers = followersStuckWithOtherPatch(view).filter(isSelectedAndReachable).filter(waitsForBackends);

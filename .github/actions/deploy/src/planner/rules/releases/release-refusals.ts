@@ -37,6 +37,7 @@ import {
   whyReleaseCannotLoadMetadata,
 } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
+import { postponeChanges, type Rule } from '../rule.ts';
 import type { VersionChange } from './release-turns.ts';
 import {
   isNewerThanDeclared,
@@ -44,6 +45,7 @@ import {
   otherReleasesOf,
   pendingVersionChange,
   rollsBackByRejoining,
+  waitingVersionChange,
 } from './release-turns.ts';
 
 /** Returns all reasons why the release cannot change now; [] if it can. */
@@ -55,13 +57,24 @@ export function versionProblems(view: ClusterView): Refusal[] {
   const mixedReleases = mixedReleasesProblem(view, change);
   if (mixedReleases !== null) return [mixedReleases];
 
-  return [
-    ...pathProblems(view),
-    ...partialRunProblems(view, change),
-    ...absentMachineProblems(view, change),
-    ...otherChangeProblems(view, change),
-  ];
+  // A change that waits blocks no repair. But a new role or a move would give a node that is down the new release.
+  if (waitingVersionChange(view) !== null)
+    return [...pathProblems(view), ...otherChangeProblems(view, change, ['role', 'move'])];
+
+  return [...pathProblems(view), ...coverageProblems(view, change), ...otherChangeProblems(view, change)];
 }
+
+const coverageProblems = (view: ClusterView, change: VersionChange): Refusal[] => [
+  ...partialRunProblems(view, change),
+  ...absentMachineProblems(view, change),
+];
+
+/** Says why a release change waits although the window is open: this run does not have the whole cluster. */
+export const postponeUncoveredReleaseChangeRule: Rule = view => {
+  const change = view.request.isWindowClosed === true ? null : waitingVersionChange(view);
+  const problems = change === null ? [] : coverageProblems(view, change);
+  return problems.length === 0 ? null : postponeChanges(problems);
+};
 
 /** Refuses a downgrade of the FEs while a BE needs an upgrade, because the two directions have opposite orders. */
 function mixedReleasesProblem(view: ClusterView, { direction, fromRelease }: VersionChange): Refusal | null {
@@ -101,11 +114,15 @@ function absentMachineProblems(view: ClusterView, { fromRelease }: VersionChange
   );
 }
 
-function otherChangeProblems(view: ClusterView, change: VersionChange): Refusal[] {
-  const otherChanges = otherPendingChanges(view);
+function otherChangeProblems(
+  view: ClusterView,
+  change: VersionChange,
+  kinds?: readonly OtherChange['kind'][],
+): Refusal[] {
+  const otherChanges = otherPendingChanges(view).filter(({ kind }) => kinds?.includes(kind) ?? true);
 
   // One order for all: a person who follows two opposite hints deploys neither change.
-  const isReleaseFirst = hasReleaseChangeBegun(view) || otherChanges.every(({ kind }) => kind === 'role');
+  const isReleaseFirst = runsDeclaredRelease(view) || otherChanges.every(({ kind }) => kind === 'role');
 
   return otherChanges.map(otherChange =>
     planProblem(
@@ -128,7 +145,7 @@ function adviceForNodesLeftStopped(view: ClusterView): Advice | null {
   return way`Down too: ${abbreviateList(keys, 5)}. Start ${keys.length === 1 ? 'it' : 'them'} now with ${start}.`;
 }
 
-const hasReleaseChangeBegun = (view: ClusterView): boolean =>
+const runsDeclaredRelease = (view: ClusterView): boolean =>
   [...view.frontends, ...view.backends].some(node => releaseAt(node) === view.desired.version);
 
 function adviceToSeparateChanges(
@@ -300,7 +317,7 @@ function otherPendingChanges(view: ClusterView): OtherChange[] {
 
   const declaredNodes = [...view.frontends, ...view.backends];
   const leavingMembers = [...view.leavingFrontends, ...view.leavingBackends].filter(node => node.row !== null);
-  const mayJoin = leavingMembers.some(isDownOrDead) || hasReleaseChangeBegun(view) || view.rows.backends.length === 0;
+  const mayJoin = leavingMembers.some(isDownOrDead) || runsDeclaredRelease(view) || view.rows.backends.length === 0;
 
   const added = mayJoin ? [] : declaredNodes.filter(node => node.row === null && node.container === null);
   const removed = leavingMembers.filter(node => !isDownOrDead(node));

@@ -1,5 +1,6 @@
 import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
+import { releaseChangeWaits } from '../../due/now/what-runs-now.ts';
 import type { BeNode, ClusterNode, ClusterView, FeNode } from '../../world/cluster-view.ts';
 import { isFrontend } from '../../world/cluster-view.ts';
 import { memoize } from '../../world/memoize.ts';
@@ -8,7 +9,6 @@ import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';
-import { mustReleaseChangeWait } from '../restarts/restart-window.ts';
 
 /* Upgrades change BEs first, and downgrades change FEs first (StarRocks' documentation). */
 
@@ -67,9 +67,13 @@ export const outageOfReleaseChange = memoize((view: ClusterView): ForbiddenOutag
   return null;
 });
 
+/** Returns the release change that this run leaves for the restart window; null if there is none. */
+export const waitingVersionChange = (view: ClusterView): VersionChange | null =>
+  releaseChangeWaits(view) ? pendingVersionChange(view) : null;
+
 /** One forbidden outage postpones the whole change, because a cluster must not stay between two releases. */
 export const isReleaseChangePostponed = (view: ClusterView): boolean =>
-  outageOfReleaseChange(view) !== null || (pendingVersionChange(view) !== null && mustReleaseChangeWait(view));
+  outageOfReleaseChange(view) !== null || waitingVersionChange(view) !== null;
 
 /** During a release change, the turn of a node says whether it may get the declared release now. */
 type Turn =

@@ -1,3 +1,4 @@
+import { waitsForWindow } from '../../due/now/what-runs-now.ts';
 import {
   allFrontends,
   type BeNode,
@@ -31,7 +32,6 @@ import { prependBlacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
 import { type RestartStrategy, restartStep, restartWithSameDefinition } from './restart-strategies.ts';
-import { waitsForWindow } from './restart-window.ts';
 
 /**
  * Does pending FE restarts before an FE is removed, if the quorum needs that FE during the restarts. It does while

@@ -7,7 +7,7 @@ import {
   type SqlReconcilerStatement,
   type SqlStepAction,
 } from '../../world/by-sql/reconcilers.ts';
-import { canChangeSettingsLive } from '../../world/by-sql/settings.ts';
+import { canChangeSettingsLive, settingsAheadOfRestart } from '../../world/by-sql/settings.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -30,7 +30,7 @@ import { adviceForOutdatedSecrets, isHeldByOutdatedKeys } from '../../world/sett
 import { type DriftGroup, groupDrift, handEditsOfNode } from '../../world/settings/setting-drift.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { nodeKey, type SettingDrift } from '../../world/world.ts';
-import { pendingVersionChange } from '../releases/release-turns.ts';
+import { pendingVersionChange, waitingVersionChange } from '../releases/release-turns.ts';
 import { isBalancingSuspended } from '../releases/upgrade.ts';
 import { describeMemoryChange } from '../restarts/restart-reasons.ts';
 import { postponeChanges, type Rule, runStepsDecisionOrNull } from '../rule.ts';
@@ -283,6 +283,13 @@ export const sqlReconcileRule =
     return runStepsDecisionOrNull(differences[0]?.waveTitle ?? '', steps);
   };
 
+/** Gives live settings to the nodes whose restart this run leaves for later. It follows the rules that restart nodes. */
+export const setAheadOfRestartRule: Rule = view => {
+  const differences = settingsAheadOfRestart(view);
+  const steps = differences.map(difference => reconcileStep('set', difference));
+  return runStepsDecisionOrNull(differences[0]?.waveTitle ?? '', steps);
+};
+
 function reconcileStep(action: SqlStepAction, difference: SqlConfigDifference<SqlReconcilerStatement>): Step {
   const { nodeOrHost, reason, statement, operationsBefore = [], operationsAfter = [] } = difference;
   const operations = [...operationsBefore, { kind: 'sql', statement } as const, ...operationsAfter];
@@ -298,5 +305,7 @@ function reconcileStep(action: SqlStepAction, difference: SqlConfigDifference<Sq
  */
 export const skipDuringReleaseChange =
   (rule: Rule): Rule =>
-  view =>
-    pendingVersionChange(view) !== null || isBalancingSuspended(view) ? null : rule(view);
+  view => {
+    const isUnderWay = pendingVersionChange(view) !== null && waitingVersionChange(view) === null;
+    return isUnderWay || isBalancingSuspended(view) ? null : rule(view);
+  };

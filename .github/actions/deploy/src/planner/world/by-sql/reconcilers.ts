@@ -8,6 +8,7 @@ import { type ClusterNode, type ClusterView, isComputeNode, isSelectedAndReachab
 import type { MachineOperation } from '../machine-operations.ts';
 import { nodeHostAndPort } from '../nodes/placement.ts';
 import type { ClusterStatusRows, GlobalVariable, StorageVolume } from '../nodes/status-rows.ts';
+import { releaseAt } from '../releases/running-release.ts';
 import { confValueEqualsReportedValue } from '../settings/conf-values.ts';
 import { isHeldByOutdatedKeys } from '../settings/outdated-secrets.ts';
 import { type World, wantedLocationLabel } from '../world.ts';
@@ -227,15 +228,19 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
   stepTitle: 'set global variables',
   nameInErrors: 'setting global variables',
   headline: ({ reasonsText }) => `sets ${reasonsText}`,
-  differences({ desired, world, rows }) {
+  differences({ desired, world, rows, frontends }) {
     const variables = rows?.variables;
     if (variables === undefined) return [];
+
+    // While an upgrade waits, so does a variable that only the new release has.
+    const hasOtherRelease = frontends.some(node => (releaseAt(node) ?? desired.version) !== desired.version);
+    const exists = (name: string): boolean => variables[name] !== undefined || !hasOtherRelease;
 
     const resets = Object.entries(world.old_values_by_variable ?? {}).flatMap(([name, oldValues]) =>
       oldValues.some(value => variableHasValue(name, variables[name], value)) ? [[name, null] as const] : [],
     );
     const changes = [...Object.entries(desired.variables ?? {}), ...resets].filter(
-      ([name, newValue]) => !variableHasValue(name, variables[name], newValue),
+      ([name, newValue]) => exists(name) && !variableHasValue(name, variables[name], newValue),
     );
     if (changes.length === 0) return [];
 

@@ -11,7 +11,7 @@ import { blacklistedIds } from '../nodes/blacklists.ts';
 import { isServing } from '../nodes/node-state.ts';
 import { nodeHostAndPort } from '../nodes/placement.ts';
 import { confPath } from '../settings/live-changes.ts';
-import { settingDriftOfNode, withSettingDriftCleared } from '../settings/setting-drift.ts';
+import { lackingLiveSettings, settingDriftOfNode, withSettingDriftCleared } from '../settings/setting-drift.ts';
 import { type LiveSettingChange, nodeKey, type SettingDrift, type World } from '../world.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 
@@ -41,24 +41,58 @@ export const liveSettingsReconciler: SqlConfigReconciler<SetSettingsStatement> =
   kind: 'setSettings',
   stepTitle: 'change settings of SERVICE on HOST live',
   nameInErrors: 'changing settings of',
-  differences(view) {
-    const differences = inTrialOrder(view).flatMap(node => differenceOf(view, node) ?? []);
-    const isUntried = (key: string): boolean => !view.progress.tried_setting_assignments?.includes(key);
-    const trial = differences.find(({ statement }) => settingAssignmentKeys(statement).some(isUntried));
-    if (trial === undefined) return differences;
-
-    return [
-      {
-        ...trial,
-        waveTitle: 'try settings on one node first',
-        statement: { ...trial.statement, is_first_trial: true },
-      },
-    ];
-  },
+  differences: view =>
+    withTrialFirst(
+      view,
+      inTrialOrder(view).flatMap(node => differenceOf(view, node) ?? []),
+    ),
   worldAfter: worldAfterSettingsChange,
   // The plan's safety proof already tells states apart by each container's digest and changing settings.
   proofKey: ({ setting_drift_by_node }) => JSON.stringify(setting_drift_by_node) ?? '',
 };
+
+type SettingsDifference = SqlConfigDifference<SetSettingsStatement>;
+
+function withTrialFirst({ progress }: ClusterView, differences: SettingsDifference[]): SettingsDifference[] {
+  const isUntried = (key: string): boolean => !progress.tried_setting_assignments?.includes(key);
+  const trial = differences.find(({ statement }) => settingAssignmentKeys(statement).some(isUntried));
+  if (trial === undefined) return differences;
+
+  return [
+    { ...trial, waveTitle: 'try settings on one node first', statement: { ...trial.statement, is_first_trial: true } },
+  ];
+}
+
+/**
+ * Returns the live settings for the nodes that also need a restart. Only the process gets them, because the conf file belongs
+ * to the container. The machine lists them as being changed until the node restarts, so that a revert sets them back.
+ */
+export function settingsAheadOfRestart(view: ClusterView): SettingsDifference[] {
+  const differences = inTrialOrder(view).flatMap((node): SettingsDifference[] => {
+    const { key, host, service, container } = node;
+    const lacking = lackingLiveSettings(view.world, key);
+    const isDue = lacking.length > 0 && !isContainerUpToDate(node) && canChangeSettingsLive(view, node);
+    if (container === null || !isDue) return [];
+
+    const settings = Object.fromEntries(lacking.map(({ name, expected_value }) => [name, expected_value]));
+    const { digest: expected_digest, started_at, settings_being_changed = [] } = container;
+    const setting_names = [...new Set([...settings_being_changed, ...Object.keys(settings)])];
+    const place = { service: service.name, expected_digest };
+    return [
+      {
+        waveTitle: 'change settings without a restart',
+        nodeOrHost: node,
+        reason: lacking.map(describeDrift).join(', '),
+        operationsBefore: [{ kind: 'announce', host: host.address, ...place, started_at, setting_names }],
+        statement: { kind: 'setSettings', ...place, node: nodeHostAndPort(node), settings, digest: service.digest },
+      },
+    ];
+  });
+  return withTrialFirst(view, differences);
+}
+
+const describeDrift = ({ name, running_value, expected_value }: SettingDrift): string =>
+  `${name} ${running_value} → ${expected_value}`;
 
 /**
  * Simulates the statement: the node's running values of these settings no longer count as drifted. Changed conf lines
@@ -104,7 +138,7 @@ export function canChangeSettingsLive(view: ClusterView, node: ClusterNode): boo
 export const takesNewConfLive = (view: ClusterView, node: ClusterNode): boolean =>
   !isContainerUpToDate(node) && differenceOf(view, node) !== null;
 
-function differenceOf(view: ClusterView, node: ClusterNode): SqlConfigDifference<SetSettingsStatement> | null {
+function differenceOf(view: ClusterView, node: ClusterNode): SettingsDifference | null {
   const { key, host, service, container } = node;
   const change = pendingLiveChange(view, node);
   // A node that differs in more than live settings restarts instead.
@@ -126,7 +160,7 @@ function differenceOf(view: ClusterView, node: ClusterNode): SqlConfigDifference
     ...(isContainerUpToDate(node)
       ? describeRepeatedSettings(change, drift)
       : [describeFiles(view, node, path, envPaths)]),
-    ...drift.map(({ name, running_value, expected_value }) => `${name} ${running_value} → ${expected_value}`),
+    ...drift.map(describeDrift),
   ];
 
   const process = {

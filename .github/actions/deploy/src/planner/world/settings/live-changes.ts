@@ -90,7 +90,7 @@ function liveChangeOf(sources: DigestSources, node: DeclaredNode, container: Con
 
   const settings = diff(oldValues, newValues);
   const names = Object.keys(settings);
-  if (names.length === 0) return null;
+  if (names.length === 0 || names.some(name => belongsToSecret(service, name))) return null;
 
   const lines = parseCompiledConf(newConf, {});
   const variableOfSetting = (name: string) => /^\$\{(\w+)\}$/.exec(lines.get(name) ?? '')?.[1];
@@ -114,6 +114,52 @@ function liveChangeOf(sources: DigestSources, node: DeclaredNode, container: Con
     settings,
     rollback_values: diff(newValues, oldValues),
   };
+}
+
+/** Returns the first words of a name, such as `aws` of `aws_s3_region`. Many unrelated names begin with `default`. */
+const topicOf = (name: string, wordCount: number): string =>
+  name
+    .toLowerCase()
+    .replace(/^(secret_)?(default_)?/, '')
+    .split('_', wordCount)
+    .join('_');
+
+/** A node gets its secrets only when it starts. So a setting that may belong to one, such as a user, is never set live. */
+const belongsToSecret = ({ secrets = {} }: Service, setting: string): boolean =>
+  Object.keys(secrets).some(secret => topicOf(secret, 1) === topicOf(setting, 1));
+
+/**
+ * Returns the declared values that a node with an outdated container can take while it runs; {} for any other node. A
+ * setting waits for the restart if it has the topic of a line that needs one, because the two may work only together.
+ * @param release the one that the node runs
+ */
+export function liveValuesOfOutdatedNode(
+  { host, service, container }: DeclaredNode & { readonly container: Container | null },
+  release: string,
+  { declaredText, deployedText }: Pick<ConfSources, 'declaredText' | 'deployedText'>,
+): Readonly<Record<string, string>> {
+  if (container === null || container.digest === service.digest) return {};
+
+  const confBy = (read: MachineFileReader): string =>
+    withVariables(
+      read(host.address, confPath(host, service.name)) ?? '',
+      read(host.address, `${service.name}.env`) ?? '',
+    );
+  const deployedConfText = confBy(deployedText);
+  const declaredConfText = confBy(declaredText);
+  const settingsBeingChanged = container.settings_being_changed ?? [];
+  const live = diffLiveSettings(service.kind, release, { deployedConfText, declaredConfText, settingsBeingChanged });
+
+  const waiting = differingNames(deployedConfText, declaredConfText).filter(name => live[name] === undefined);
+  const isUnrelated = (name: string): boolean =>
+    !belongsToSecret(service, name) && waiting.every(other => topicOf(other, 2) !== topicOf(name, 2));
+  return Object.fromEntries(Object.entries(live).filter(([name]) => isUnrelated(name)));
+}
+
+function differingNames(deployedConfText: string, declaredConfText: string): string[] {
+  const deployed = parseCompiledConf(deployedConfText, {});
+  const declared = parseCompiledConf(declaredConfText, {});
+  return [...deployed.keys(), ...declared.keys()].filter(name => deployed.get(name) !== declared.get(name));
 }
 
 const variablesIn = (env: string): Record<string, string> => Object.fromEntries(parseCompiledConf(env, {}));
@@ -171,8 +217,7 @@ export function diffLiveSettings(
 ): Readonly<Record<string, string>> {
   const deployed = parseCompiledConf(deployedConfText, {});
   const declared = parseCompiledConf(declaredConfText, {});
-  const differing = [...deployed.keys(), ...declared.keys()].filter(name => deployed.get(name) !== declared.get(name));
-  const names = [...new Set([...differing, ...settingsBeingChanged])];
+  const names = [...new Set([...differingNames(deployedConfText, declaredConfText), ...settingsBeingChanged])];
 
   return Object.fromEntries(
     names.flatMap(name => {

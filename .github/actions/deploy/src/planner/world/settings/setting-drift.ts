@@ -23,22 +23,32 @@ import { confValueEqualsReportedValue, parseCompiledConf, toConfSyntax } from '.
 import { editedSettingNames, handEditsInForce } from './hand-edits.ts';
 import {
   confPath,
+  liveValuesOfOutdatedNode,
   type MachineFileReader,
   sameOnAllFrontendsPredicate,
   valueForLiveSettingChange,
 } from './live-changes.ts';
 
-export function settingDriftOfNode({ setting_drift_by_node }: World, key: string): readonly SettingDrift[] {
+function differingSettingsOf({ setting_drift_by_node }: World, key: string): readonly SettingDrift[] {
   const drift = setting_drift_by_node?.[key];
   return drift?.known === true ? drift.value : [];
 }
+
+export const settingDriftOfNode = (world: World, key: string): readonly SettingDrift[] =>
+  differingSettingsOf(world, key).filter(({ is_undeployed }) => is_undeployed !== true);
+
+/** Returns the new values of cluster.yaml that the running node lacks, and could take without its new container. */
+export const lackingLiveSettings = (world: World, key: string): readonly SettingDrift[] =>
+  differingSettingsOf(world, key).filter(
+    ({ is_undeployed, value_to_send }) => is_undeployed && value_to_send !== undefined,
+  );
 
 export const handEditsOfNode = (world: World, key: string): readonly SettingDrift[] =>
   settingDriftOfNode(world, key).filter(({ is_hand_edit }) => is_hand_edit === true);
 
 /** Returns the world in which the node with this key has these settings as declared. */
 export function withSettingDriftCleared(world: World, key: string, names: readonly string[]): World {
-  const drift = settingDriftOfNode(world, key);
+  const drift = differingSettingsOf(world, key);
   if (drift.length === 0) return world;
 
   const left = knownValue(drift.filter(({ name }) => !names.includes(name)));
@@ -151,7 +161,12 @@ export function findSettingDrift(
     const driftOf = driftFinder(desired, node, texts);
     const skippedNames = [...overriddenNames, ...edits.map(({ name }) => name)];
     const comparedSettings = settings.filter(({ isImmutable, name }) => !isImmutable && !skippedNames.includes(name));
-    const drifts = [...comparedSettings.flatMap(driftOf), ...edits].map(({ value_to_send, ...drift }) => {
+    const ahead = liveValuesOfOutdatedNode(node, observedReleases(node).reported ?? desired.version, texts);
+    const differenceOf = (setting: RunningSetting): SettingDrift[] => {
+      const value = ahead[setting.name];
+      return value === undefined ? driftOf(setting) : undeployedValue(setting, value);
+    };
+    const drifts = [...comparedSettings.flatMap(differenceOf), ...edits].map(({ value_to_send, ...drift }) => {
       if (value_to_send === undefined) return drift;
 
       const maySend = node.service.kind !== 'fe' || isSameOnAllFrontends([drift.name, value_to_send]);
@@ -161,6 +176,13 @@ export function findSettingDrift(
   });
 
   return Object.fromEntries(entries);
+}
+
+function undeployedValue({ name, value: shown }: RunningSetting, value: string): SettingDrift[] {
+  if (confValueEqualsReportedValue(shown, value)) return [];
+
+  const values = { running_value: toConfSyntax(shown), expected_value: value, value_to_send: value };
+  return [{ name, ...values, is_in_conf_file: true, is_undeployed: true }];
 }
 
 /**

@@ -350,7 +350,11 @@ function secretValuesAtRestart(
   const hasDeclaredDefinition = nodeServiceNamed(host, service)?.digest === expected_digest;
   if (hasDeclaredDefinition || context.nodeSecrets === undefined) return secretValuesOf(service, host, context);
 
-  return context.nodeSecrets.fileForEarlierDefinition(nodeKey(host.address, service));
+  const { nodeSecrets } = context;
+  const node = nodeKey(host.address, service);
+  return nodeSecrets.keepsFileAtRestart(node)
+    ? (nodeSecrets.storedFileOf(node) ?? new Map())
+    : nodeSecrets.fileForEarlierDefinition(node);
 }
 
 /** Returns the secrets of a service by the name of their variable in its container. */

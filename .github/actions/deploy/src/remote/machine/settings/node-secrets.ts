@@ -90,6 +90,7 @@ export class NodeSecrets {
   readonly #given: Readonly<Record<string, string>>;
   readonly #policy: 'keep newer' | 'revert';
   readonly #filesByNode = new Map<string, SecretsFile>();
+  readonly #nodesWithEarlierSettings = new Set<string>();
   /** All nodes of a run share the salt, or a later run would compute a slow hash for each of them. */
   readonly #salt = newSalt();
 
@@ -107,6 +108,15 @@ export class NodeSecrets {
   /** Takes the files as they are before the run's changes. */
   addFiles(filesByNode: ReadonlyMap<string, SecretsFile>): void {
     for (const [node, file] of filesByNode) this.#filesByNode.set(node, file);
+  }
+
+  /** Lets these nodes keep their secrets when they start in the container that they have. */
+  keepFilesOf(nodes: readonly string[]): void {
+    for (const node of nodes) this.#nodesWithEarlierSettings.add(node);
+  }
+
+  keepsFileAtRestart(node: string): boolean {
+    return this.#nodesWithEarlierSettings.has(node);
   }
 
   /** Returns the file that a node had before the run's changes; undefined if it was not read. */

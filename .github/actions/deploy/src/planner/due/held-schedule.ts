@@ -1,7 +1,7 @@
 /** After a run that was cancelled, was killed or has failed, no scheduled run changes a node until a person has gone on. */
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type UnfinishedRun, unfinishedRunsOf } from '../../planner/verify/unfinished-runs.ts';
-import type { World } from '../../planner/world/world.ts';
+import { type UnfinishedRun, unfinishedRunsOf } from '../verify/unfinished-runs.ts';
+import type { World } from '../world/world.ts';
 
 /** Returns the newest run that has stopped halfway; undefined if there is none. */
 export const runThatHoldsSchedule = (desired: ClusterJson, world: Pick<World, 'hosts'>): UnfinishedRun | undefined =>

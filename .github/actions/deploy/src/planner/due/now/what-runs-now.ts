@@ -1,0 +1,118 @@
+/*
+ * cluster.yaml may be ahead of the machines for weeks. This file says what each node shall run meanwhile. The run reads the
+ * clock, and tells the planner only whether the restart window is closed.
+ */
+import type { Deviation, DeviationKind } from '../../verify/deviation.ts';
+import { isAboutHostOf } from '../../verify/deviation.ts';
+import {
+  allBackends,
+  allFrontends,
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  holdsNoTablets,
+  isComputeNode,
+  isContainerUpToDate,
+  isFrontend,
+  observedReleases,
+} from '../../world/cluster-view.ts';
+import { memoize } from '../../world/memoize.ts';
+import { isAnswering, isDownOrDead } from '../../world/nodes/node-state.ts';
+import { releaseAt } from '../../world/releases/running-release.ts';
+import { confPath } from '../../world/settings/live-changes.ts';
+
+/** A release change has begun once the nodes have two releases, and lasts until its last node works with the new one. */
+const hasReleaseChangeBegun = memoize(({ desired, frontends, backends }: ClusterView): boolean => {
+  const releasesOf = (node: ClusterNode): (string | null)[] => [
+    // A new container has its release at once, although StarRocks shows the old one until the next heartbeat.
+    node.container?.image === node.service.image ? desired.version : releaseAt(node),
+    isAnswering(node) ? null : observedReleases(node).reported,
+  ];
+  return new Set([...frontends, ...backends].flatMap(releasesOf).filter(release => release !== null)).size > 1;
+});
+
+/** Whether a release change would wait at some hours. A deploy for some nodes then repairs them with the release that they have. */
+export const mayReleaseChangeWait = (view: ClusterView): boolean =>
+  view.desired.restart_window !== undefined && !hasReleaseChangeBegun(view);
+
+/**
+ * Whether all nodes keep their release in this run. A release change begins only in the window, and only in a deploy that
+ * has every machine. Then it goes on at any hour, forward or back.
+ */
+export const releaseChangeWaits = memoize((view: ClusterView): boolean => {
+  const { desired, world, request, frontends, backends } = view;
+  if (request.isWindowClosed === true) return !hasReleaseChangeBegun(view);
+
+  const hasWholeCluster =
+    request.hosts === null &&
+    request.service === null &&
+    [...frontends, ...backends].every(node => node.isSelectedForRun) &&
+    desired.hosts.every(({ address }) => world.hosts[address]?.known === true);
+  return request.intent === 'converge' && !hasWholeCluster && mayReleaseChangeWait(view);
+});
+
+/** Whether a deploy must leave this node running as it is. Without a leader no node works, so none is spared. */
+export function waitsForWindow(view: ClusterView, node: FeNode | BeNode): boolean {
+  const isWindowClosed = view.request.isWindowClosed === true && view.rows !== null;
+  if (!isWindowClosed || node.row === null || isDownOrDead(node)) return false;
+
+  // No client reads from a BE that has given up all its tablets.
+  const isDrained = !isFrontend(node) && !isComputeNode(node) && holdsNoTablets(node);
+  const holdsUpReleaseChange = hasReleaseChangeBegun(view) && releaseAt(node) !== view.desired.version;
+  return !isDrained && !holdsUpReleaseChange;
+}
+
+/**
+ * Whether the node keeps its secrets for as long as it keeps its container. Any setting or variable that it still lacks may
+ * belong to a secret, as a key id does. A release or an amount of memory does not.
+ */
+export function keepsItsSecrets({ world }: ClusterView, node: ClusterNode): boolean {
+  const path = confPath(node.host, node.service.name);
+  const hasDeclaredSettings =
+    path !== '' &&
+    world.change_texts_by_conf?.[`${node.host.address}/${path}`] === undefined &&
+    world.definition_changes_by_node?.[node.key] === undefined;
+  return !isContainerUpToDate(node) && !hasDeclaredSettings;
+}
+
+/** Deviations that only say that a node still awaits its restart or its removal. */
+const ENDED_BY_RESTART: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>([
+  'stranger',
+  'wrong-role',
+  'wrong-version',
+  'wrong-ports',
+]);
+
+/**
+ * Leaves out the deviations that the restart window ends. A report lists those changes with their time, and the hint of the
+ * deviation, to deploy again, would be wrong.
+ * @param view of a deploy while the window is closed
+ */
+export function withoutDeviationsThatWait(view: ClusterView, deviations: readonly Deviation[]): readonly Deviation[] {
+  const waiting = [...allFrontends(view), ...allBackends(view)].filter(node => waitsForWindow(view, node));
+  const leaving = [...view.leavingFrontends, ...view.leavingBackends].filter(node => waiting.includes(node));
+
+  const waits = (deviation: Deviation): boolean => {
+    // A node that leaves has only its address and port as a name.
+    if (deviation.kind === 'stranger')
+      return leaving.some(({ host }) => isAboutHostOf(deviation)({ host: host.address }));
+
+    const node = [...view.frontends, ...view.backends].find(({ key }) => key === deviation.node);
+    if (node === undefined) return false;
+    if (deviation.kind === 'wrong-role') return waiting.includes(node);
+    return !isContainerUpToDate(node) && (waiting.includes(node) || releaseChangeWaits(view));
+  };
+  return deviations.filter(deviation => !ENDED_BY_RESTART.has(deviation.kind) || !waits(deviation));
+}
+
+/** A repair gives no node a new definition. So a deviation that only a deploy can end is a warning, and no failure of it. */
+export function withUndeployedChangesAsWarnings(
+  { frontends, backends }: ClusterView,
+  deviations: readonly Deviation[],
+): readonly Deviation[] {
+  const outdated = [...frontends, ...backends].filter(node => node.container !== null && !isContainerUpToDate(node));
+  const isUndeployed = ({ kind, node }: Deviation): boolean =>
+    ENDED_BY_RESTART.has(kind) && outdated.some(({ key }) => key === node);
+  return deviations.map(deviation => (isUndeployed(deviation) ? { ...deviation, severity: 'warning' } : deviation));
+}
