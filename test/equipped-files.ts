@@ -7,6 +7,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'compiler/back/since-release',
   'features/install/{migrate,update,update-plan}',
   'report/words-of-0.10.0',
+  'run/weeks',
   // They need programs that `.ci/run` installs, such as fish, OpenSSH, Java or Prometheus.
   'base/{pasted-commands,quote}',
   'cli/{github-commands,trust,user-keys}',

@@ -34,7 +34,13 @@ const REPLACED: Readonly<Record<string, readonly string[]>> = {
 /** The bundle gets none of these, so a function that is missing above fails, and starts no login or program. */
 const NETWORK = /^(?:ssh2|node:(?:child_process|dns|https?|tls))$/;
 
-const onSite = (root: string): Plugin => ({
+/** A harness with its own player.ts, and a wire.ts that replaces further functions. */
+interface Harness {
+  readonly folder: string;
+  readonly replaced: typeof REPLACED;
+}
+
+const onSite = (root: string, { folder, replaced }: Harness): Plugin => ({
   name: 'on-site',
   setup({ onLoad, onResolve }) {
     const sources = join(root, SOURCES);
@@ -46,11 +52,16 @@ const onSite = (root: string): Plugin => ({
 
     onResolve({ filter: /^\..*\.ts$/ }, ({ path, importer }) => {
       const file = resolve(dirname(importer), path).slice(sources.length + 1);
-      return importer.startsWith(sources) && file in REPLACED ? { path: file, namespace: 'wire' } : null;
+      return importer.startsWith(sources) && (file in REPLACED || file in replaced)
+        ? { path: file, namespace: 'wire' }
+        : null;
     });
-    onLoad({ filter: /./, namespace: 'wire' }, ({ path }) =>
-      made(`export * from ${text(join(sources, path))}; export { ${REPLACED[path]} } from './wire.ts';`),
-    );
+    onLoad({ filter: /./, namespace: 'wire' }, ({ path }) => {
+      const [names, wireFolder] = path in replaced ? [replaced[path], folder] : [REPLACED[path], HERE];
+      return made(
+        `export * from ${text(join(sources, path))}; export { ${names} } from ${text(join(wireFolder, 'wire.ts'))};`,
+      );
+    });
 
     onResolve({ filter: /^node:timers\/promises$/ }, ({ path }) => ({ path, namespace: 'clock' }));
     onLoad({ filter: /./, namespace: 'clock' }, () =>
@@ -66,12 +77,12 @@ const onSite = (root: string): Plugin => ({
  * Bundles the program so that it works at a simulated site, and loads it.
  * @param root a checkout of the program, of this version or another one
  */
-export async function loadPlayer(root = join(HERE, '../../..')): Promise<Player> {
+async function loadBundle<Exports>(harness: Harness, root: string): Promise<Exports> {
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-words-'));
   const outfile = join(folder, 'player.cjs');
   try {
     await build({
-      entryPoints: [join(HERE, 'player.ts')],
+      entryPoints: [join(harness.folder, 'player.ts')],
       outfile,
       bundle: true,
       platform: 'node',
@@ -79,7 +90,7 @@ export async function loadPlayer(root = join(HERE, '../../..')): Promise<Player>
       loader: { '.sh': 'text', '.lua': 'text', '.yml': 'text', '.md': 'text' },
       inject: [join(HERE, 'clock.ts')],
       nodePaths: [join(HERE, '../../../node_modules')],
-      plugins: [onSite(resolve(root))],
+      plugins: [onSite(resolve(root), harness)],
       logLevel: 'error',
     });
     return createRequire(outfile)(outfile);
@@ -88,13 +99,20 @@ export async function loadPlayer(root = join(HERE, '../../..')): Promise<Player>
   }
 }
 
-/** Loads an earlier version of the program from git. */
-export async function loadPlayerOfVersion(version: OldRelease): Promise<Player> {
+/** Loads the player of a harness with this checkout's program, or with an earlier version from git. */
+export async function loadAtSite<Exports>(harness: Harness, version?: OldRelease): Promise<Exports> {
+  if (version === undefined) return loadBundle(harness, join(HERE, '../../..'));
+
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-version-'));
   try {
     unpackRelease(version, folder);
-    return await loadPlayer(folder);
+    return await loadBundle(harness, folder);
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
+
+export const loadPlayer = (): Promise<Player> => loadAtSite({ folder: HERE, replaced: {} });
+
+export const loadPlayerOfVersion = (version: OldRelease): Promise<Player> =>
+  loadAtSite({ folder: HERE, replaced: {} }, version);

@@ -90,7 +90,7 @@ function once<T>(key: readonly unknown[], make: () => Promise<T>): Promise<T> {
 }
 
 /** Returns a healthy cluster, an hour after a deploy that has left its record. */
-const healthySite = (layout: Layout): Promise<Site> =>
+export const healthySite = (layout: Layout): Promise<Site> =>
   once([layout.shape, layout.tables], async () => {
     const first = declare(layout, {});
     const nodes = nodesOf(first);
