@@ -37,6 +37,8 @@ function adviceOf(hint: string): Advice | null {
   return { kind: 'replace', by: read as Node };
 }
 
+export const isFollowedByProgram = (hint: string): boolean => adviceOf(hint) !== null;
+
 /** Many hosts and files have the same mistake, and every look compiles the file again. */
 const tried = new Set<string>();
 
