@@ -22,6 +22,7 @@ export const good: Readonly<Record<string, string>> = {
   docker_package: 'docker-ce',
   docker_conf: 'none',
   docker_swarm: 'inactive',
+  routes_beside_docker: 'eth0 00000000 00000000;docker0 000011AC 0000FFFF;',
   ntp_client: 'none',
   swap_used_kib: '0',
   missing_tools: '',
@@ -270,6 +271,11 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'reaches the other machines',
     { reach: { '10.0.0.2:9010': 'timeout', '10.0.0.2:9030': 'refused' } },
     ...(['fail', '10.0.0.1 cannot reach 10.0.0.2:9010 (edit_log_port).', 'Open these ports'] as const),
+  ],
+  [
+    "Docker's bridges hide nobody",
+    { facts: { routes_beside_docker: 'docker0 0000000A 0000FFFF;' } },
+    ...(['fail', 'docker0 (10.0.0.0/16) on 10.0.0.1 hides the machine 10.0.0.2.', '"bip"'] as const),
   ],
   ['firewall', { facts: { firewall: 'firewalld ' } }, 'warn', 'firewalld', '9010'],
   [

@@ -14,6 +14,7 @@ import {
   type MachineCheckInput,
 } from '../planner/conditions/condition.ts';
 import { lacksNodeImage } from '../planner/conditions/docker.ts';
+import { withBridgesOfPeers } from '../planner/conditions/docker-bridges.ts';
 import { type RouteTarget, targetsOfProxiesAndMonitoring } from '../planner/conditions/network.ts';
 import { privateFoldersOf } from '../planner/conditions/open-folders.ts';
 import { routesFrom } from '../planner/conditions/routes.ts';
@@ -216,12 +217,14 @@ export function evaluatePreflight(
   const conditions = MACHINE_CONDITIONS.filter(({ checkedBefore }) => checkedBefore !== null);
   const probedNames = new Set(conditions.filter(({ factCommands }) => factCommands !== null).map(({ name }) => name));
 
-  const outcomes = reachedMachineInputs(desired, world).flatMap(input => {
+  const probed = reachedMachineInputs(desired, world).flatMap(input => {
     const { address } = input.host;
     const probeAnswer = answers.get(address);
-    if (probeAnswer === undefined) return [];
+    return probeAnswer === undefined ? [] : [{ ...input, probeAnswer, files: filesByHost.get(address) ?? new Map() }];
+  });
 
-    const examined = { ...input, probeAnswer, files: filesByHost.get(address) ?? new Map() };
+  const outcomes = withBridgesOfPeers(probed).map(examined => {
+    const { address } = examined.host;
     const results = conditions.flatMap(condition => evaluateCondition(condition, examined) ?? []);
     const problems = blockingConditionProblems(
       address,

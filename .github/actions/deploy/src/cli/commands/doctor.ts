@@ -45,6 +45,7 @@ import { assessNow } from '../../run/health/assess-now.ts';
 import { type MachineCheckResults, MachineExaminer } from '../../run/machines/machine-examiner.ts';
 import { SET_ROOT_PASSWORD_HINT } from '../../run/make-report.ts';
 import { prepareRun, prepareRunWithoutSql } from '../../run/prepare-run.ts';
+import { hintForSilentMachine, type OwnNetwork, readOwnNetwork } from '../bridge-advice.ts';
 import type { CommandDefinition } from '../command.ts';
 import { gitHubSetupSteps } from '../github-setup/commands.ts';
 import { checkOperatorsInCheckout } from '../github-setup/operator-checks.ts';
@@ -107,8 +108,8 @@ async function doctor(options: DoctorOptions): Promise<number> {
   const isBlocked = localChecks.some(({ level, check }) => level === 'fail' && BLOCKING_CHECKS.has(check));
   const results = isBlocked ? null : await examineAndFix(options);
   const assessment = results === null ? null : await assessDeployedCluster(options, results);
-  const remoteChecks =
-    results === null ? [] : withClusterInCommands([...outageChecks(assessment), ...machineChecks(results)]);
+  const ofMachines = results === null ? [] : machineChecks(results, await readOwnNetwork());
+  const remoteChecks = withClusterInCommands([...outageChecks(assessment), ...ofMachines]);
   const github = await gitHubSummary(options);
 
   const allChecks = [...localChecks, ...remoteChecks, ...github.checks];
@@ -183,12 +184,14 @@ async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResult
   }
 }
 
-function machineChecks({ machines, errorsByAddress }: MachineCheckResults): DoctorCheck[] {
+function machineChecks({ machines, errorsByAddress }: MachineCheckResults, own: OwnNetwork): DoctorCheck[] {
   // `checkLocalSetup` already reports unknown host keys, once for all machines.
   const unreached = [...errorsByAddress].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
   return [
     ...unreached.map(([host, { problem }]): DoctorCheck => {
-      const { message: seen, hint } = problem;
+      const { code, message: seen } = problem;
+      const isSilent = code === 'E_UNREACHABLE' || code === 'E_SSH_TIMEOUT';
+      const hint = isSilent ? hintForSilentMachine(host, problem.hint, own) : problem.hint;
       return { host, check: 'reached over SSH', level: 'fail', seen, fix: lineFix(hint) };
     }),
     ...machines.flatMap(({ host, conditionResults }) =>

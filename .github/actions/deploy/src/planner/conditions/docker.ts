@@ -12,6 +12,7 @@ import {
   runCommandChange,
   shellCommandOfChanges,
 } from './condition.ts';
+import { BRIDGE_SETTING, DEFAULT_BRIDGE_RANGE } from './docker-bridges.ts';
 import {
   DOCKER_INSTALL_URL,
   installCompose,
@@ -56,22 +57,44 @@ function installDockerFix(examined: MachineCheckInput): ConditionFix {
   if (changes.length === 0) return { todo: `${INSTALL_DOCKER}${manualDockerAdvice(examined)}`, command: '' };
 
   const todo = `${INSTALL_DOCKER}${sourcePhrase}${modulesAdvice(examined)}`;
-  const writesSettings = examined.probeAnswer?.machineFacts['docker_conf'] === 'none';
-  return writesSettings
-    ? { ...automaticFix(todo, [...LIVE_RESTORE, ...changes]), alsoDoes: SWITCH_ON_LIVE_RESTORE }
-    : automaticFix(todo, changes);
+  const { docker_conf: conf, docker_bridge_conf: bridge } = examined.probeAnswer?.machineFacts ?? {};
+  if (conf === 'none' || bridge === 'blank') {
+    const settings = writeDockerSettings(`${LIVE_RESTORE}, ${BRIDGE_SETTING}`);
+    return {
+      ...automaticFix(todo, [...settings, ...changes]),
+      alsoDoes: `${SWITCH_ON_LIVE_RESTORE}, and ${MOVE_BRIDGE}`,
+    };
+  }
+
+  if (bridge !== 'unset') return automaticFix(todo, changes);
+  return { ...automaticFix(todo, [ADD_BRIDGE_SETTING, ...changes]), alsoDoes: `Edit ${DAEMON_JSON} to ${MOVE_BRIDGE}` };
 }
 
 const SWITCH_ON_LIVE_RESTORE = 'Keep containers running while Docker restarts (live-restore)';
+const MOVE_BRIDGE = `keep Docker's bridge out of ${DEFAULT_BRIDGE_RANGE}`;
 
-/**
- * Writes a daemon.json that turns on Docker's live-restore. Use it only where that file does not exist yet, because it
- * would overwrite the settings there.
- */
-const LIVE_RESTORE: readonly MachineChange[] = [
+const DAEMON_JSON = '/etc/docker/daemon.json';
+const LIVE_RESTORE = '"live-restore": true';
+
+/** Use it only where daemon.json has no settings yet, because it would overwrite them. */
+const writeDockerSettings = (settings: string): MachineChange[] => [
   runCommandChange('install', '-d', '/etc/docker'),
-  { kind: 'write', path: '/etc/docker/daemon.json', lines: ['{ "live-restore": true }'] },
+  { kind: 'write', path: DAEMON_JSON, lines: [`{ ${settings} }`] },
 ];
+
+/** For a daemon.json that was written before Docker came, often for a mirror. The old file stays beside it. */
+const ADD_BRIDGE_SETTING = runCommandChange(
+  'sed',
+  '-i.before-starrocks-ha',
+  `0,/{/s|{|{ ${BRIDGE_SETTING},|`,
+  DAEMON_JSON,
+);
+
+const DAEMON_JSON_PROBES = {
+  docker_conf: `if [ -e "$machine_root${DAEMON_JSON}" ]; then echo own; else echo none; fi`,
+  // `set` if the file decides the range of the bridge, and `blank` if it has no key.
+  docker_bridge_conf: `awk '/"/ { state = "unset" } /"(bip|bridge|fixed-cidr|default-address-pools)"/ { is_set = 1 } END { print (is_set ? "set" : state == "" ? "blank" : state) }' "$machine_root${DAEMON_JSON}" 2>/dev/null`,
+};
 
 export const DOCKER_WORKS: MachineCondition = {
   name: 'Docker Engine',
@@ -82,7 +105,12 @@ export const DOCKER_WORKS: MachineCondition = {
   findFault: ({ host, machine: { docker } }) =>
     !docker.known && `Docker cannot be used on ${host.address}: ${docker.reason}.`,
   whyItMatters: 'Without it, containers can be neither seen nor started.',
-  factCommandsOfFix: { docker_package: 'docker_package', ...RUNC_PROBE, ...KERNEL_WITHOUT_MODULE_PROBE },
+  factCommandsOfFix: {
+    docker_package: 'docker_package',
+    ...DAEMON_JSON_PROBES,
+    ...RUNC_PROBE,
+    ...KERNEL_WITHOUT_MODULE_PROBE,
+  },
   fix: repairDocker,
 };
 
@@ -222,7 +250,7 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
       live_restore === '' ? null : live_restore !== 'true' && `Containers on ${host.address} stop with Docker.`,
     whyItMatters: 'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
     factCommandsOfFix: {
-      docker_conf: `if [ -e /etc/docker/daemon.json ]; then echo own; else echo none; fi`,
+      ...DAEMON_JSON_PROBES,
       docker_swarm: `ask_docker info --format '{{.Swarm.LocalNodeState}}'`,
     },
     fix: ({ probeAnswer }) => {
@@ -231,7 +259,7 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
 
       // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
-        return automaticFix(SWITCH_ON_LIVE_RESTORE, [...LIVE_RESTORE, reload]);
+        return automaticFix(SWITCH_ON_LIVE_RESTORE, [...writeDockerSettings(LIVE_RESTORE), reload]);
 
       return {
         todo: 'Write `"live-restore": true` into /etc/docker/daemon.json',

@@ -14,6 +14,7 @@ import {
   type MachineCheckInput,
   type MachineCondition,
 } from './condition.ts';
+import { BRIDGES_HIDE_NOBODY, cutOffByBridges, refusalForLostRoutes } from './docker-bridges.ts';
 import { FIREWALL_LETS_MACHINES_IN } from './firewall.ts';
 import { selfResolvedIp } from './host-names.ts';
 import { addToEtcHosts, CLOUD_INIT_HOSTS_TEMPLATE_PROBE } from './next-boot.ts';
@@ -64,6 +65,15 @@ export const blockedRoutes = ({ host, fleet, probeAnswer }: MachineCheckInput, s
   );
 };
 
+/** Like `blockedRoutes`, without the connections that a bridge of Docker explains. */
+export function firewalledRoutes(examined: MachineCheckInput, source: RouteSource): Route[] {
+  const blocked = blockedRoutes(examined, source);
+  if (blocked.length === 0) return [];
+
+  const cutOff = cutOffByBridges(examined);
+  return blocked.filter(({ toAddress }) => !cutOff.has(toAddress));
+}
+
 /** A sentence names this many blocked connections, and sums up the ports and machines of the others. */
 const NAMED_ROUTES = 8;
 
@@ -88,20 +98,9 @@ const blockedRoutesFrom =
 
     // The condition of the nodes names a port that both a node and a tool need.
     const alreadyNamed = new Set(source === 'nodes' ? [] : blockedRoutes(examined, 'nodes').map(describeBlockedRoute));
-    const blocked = blockedRoutes(examined, source).filter(route => !alreadyNamed.has(describeBlockedRoute(route)));
+    const blocked = firewalledRoutes(examined, source).filter(route => !alreadyNamed.has(describeBlockedRoute(route)));
     return blocked.length > 0 && `${examined.host.address} cannot reach ${listRoutes(blocked)}.`;
   };
-
-/**
- * A new machine needs all its connections. Between machines that are deployed, only a vital one is a reason to refuse: the
- * cluster serves without the others, and a refusal would hold back its restarts and repairs.
- */
-function refusalForBlockedRoutes(examined: MachineCheckInput): 'E_BLOCKED' | null {
-  const isNew = (address: string): boolean => examined.fleet.machines.get(address)?.containers.length === 0;
-  const isRefused = ({ isVital, fromAddress, toAddress }: Route): boolean =>
-    isVital || isNew(fromAddress) || isNew(toAddress);
-  return blockedRoutes(examined, 'nodes').some(isRefused) ? 'E_BLOCKED' : null;
-}
 
 export const OPEN_PORTS_FIX: ConditionFix = {
   todo: 'Open these ports between the machines, in their firewalls and in those of the network',
@@ -112,7 +111,7 @@ export const REACHES_OTHER_MACHINES: MachineCondition = {
   name: 'reaches the other machines',
   appliesTo: 'nodes',
   checkedBefore: 'start',
-  refusalCode: refusalForBlockedRoutes,
+  refusalCode: examined => refusalForLostRoutes(examined, firewalledRoutes(examined, 'nodes')),
   factCommands: {},
   findFault: blockedRoutesFrom('nodes'),
   whyItMatters: 'A firewall or a missing route blocks connections that the nodes need.',
@@ -251,6 +250,7 @@ export const NETWORK_CONDITIONS: readonly MachineCondition[] = [
   SSH_FORWARDS_PORTS,
   HAS_ITS_ADDRESS,
   REVERSE_DNS_RESPONDS,
+  BRIDGES_HIDE_NOBODY,
   REACHES_OTHER_MACHINES,
   PROMETHEUS_REACHES_NODES,
   HAPROXY_REACHES_FRONTENDS,

@@ -138,14 +138,17 @@ export function installDocker(examined: MachineCheckInput): {
   };
 }
 
+/** Names the recipe that needs neither packages nor the internet on the machine. */
+export const STATIC_DOCKER_RECIPE = 'the recipe with static binaries on the manual’s page "Prepare machines"';
+
 /** Returns the words that follow "Install Docker Engine …" in the advice, where `doctor --fix` cannot install it. */
 export function manualDockerAdvice(examined: MachineCheckInput): string {
   if (systemOf(examined) === '') return `: ${DOCKER_INSTALL_URL}`;
   if (hasEnded(examined))
-    return ` by hand, or upgrade the system: its release has ended, and its packages may be gone. See ${DOCKER_INSTALL_URL}`;
+    return ` by hand, or upgrade the system: its release has ended, and its packages may be gone. Follow ${STATIC_DOCKER_RECIPE}`;
   if (hasRunc(examined))
     return ` by hand: Docker's packages conflict with runc, which podman may use. Remove both if nobody needs them, and follow ${DOCKER_INSTALL_URL}`;
-  return ` by hand: \`doctor --fix\` does that only on Debian from 12 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${DOCKER_INSTALL_URL}`;
+  return ` by hand: \`doctor --fix\` does that only on Debian from 12 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Follow ${STATIC_DOCKER_RECIPE}, or ${DOCKER_INSTALL_URL}`;
 }
 
 /**

@@ -1,10 +1,17 @@
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { lookup } from 'node:dns/promises';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import { evaluateAllMachineConditions, probesForMachineChecks } from '../../diagnose/machine-checks.ts';
 import type { ConditionResult, MachineChange, MachineCheckInput } from '../../planner/conditions/condition.ts';
+import {
+  BUCKET_ADDRESSES_FACT,
+  bucketHostsOf,
+  hasDockerBridge,
+  withBridgesOfPeers,
+} from '../../planner/conditions/docker-bridges.ts';
 import { UNREACHABLE_FROM_PEERS_PROBE_NAME } from '../../planner/conditions/firewall.ts';
 import { formatSelfResolvedIps, SELF_RESOLVED_IPS_PROBE_NAME } from '../../planner/conditions/host-names.ts';
-import { blockedRoutes } from '../../planner/conditions/network.ts';
+import { firewalledRoutes } from '../../planner/conditions/network.ts';
 import type { Fleet } from '../../planner/world/cluster-view.ts';
 import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
 import { reachedMachines } from '../../planner/world/world.ts';
@@ -39,7 +46,7 @@ function withFactsFromPeers(probedMachines: readonly ProbedMachine[]): ProbedMac
 
   const selfResolvedIps = formatSelfResolvedIps(probedMachines);
   const blocked = probedMachines.flatMap(probed =>
-    (['nodes', 'prometheus', 'haproxy'] as const).flatMap(source => blockedRoutes(probed, source)),
+    (['nodes', 'prometheus', 'haproxy'] as const).flatMap(source => firewalledRoutes(probed, source)),
   );
   const unreachableAddresses = new Set(blocked.map(({ toAddress }) => toAddress));
 
@@ -49,6 +56,24 @@ function withFactsFromPeers(probedMachines: readonly ProbedMachine[]): ProbedMac
       [UNREACHABLE_FROM_PEERS_PROBE_NAME]: unreachableAddresses.has(probed.host.address) ? 'yes' : 'no',
       [SELF_RESOLVED_IPS_PROBE_NAME]: selfResolvedIps,
     };
+    return { ...probed, probeAnswer: { ...probed.probeAnswer, machineFacts } };
+  });
+}
+
+/** Adds the IP addresses that the buckets have for this computer. Only a machine with a bridge of Docker needs them. */
+async function withBucketAddresses(machines: readonly ProbedMachine[], cluster: ClusterJson): Promise<ProbedMachine[]> {
+  if (!machines.some(hasDockerBridge)) return [...machines];
+
+  const pairs = await Promise.all(
+    bucketHostsOf(cluster).map(name =>
+      lookup(name, 4).then(
+        ({ address }) => `${name}=${address}`,
+        () => '',
+      ),
+    ),
+  );
+  return machines.map(probed => {
+    const machineFacts = { ...probed.probeAnswer.machineFacts, [BUCKET_ADDRESSES_FACT]: pairs.join(' ') };
     return { ...probed, probeAnswer: { ...probed.probeAnswer, machineFacts } };
   });
 }
@@ -93,7 +118,9 @@ export class MachineExaminer {
       }),
     );
 
-    const examined = withFactsFromPeers(probedMachines.flat());
+    const examined = withFactsFromPeers(
+      withBridgesOfPeers(await withBucketAddresses(probedMachines.flat(), fleet.desired)),
+    );
     return {
       machines: examined.map(probed => ({ ...probed, conditionResults: evaluateAllMachineConditions(probed) })),
       errorsByAddress,
