@@ -1,4 +1,4 @@
-import { haproxyFiles, keepalivedFiles } from '../clients/proxy-services.ts';
+import { haproxyFiles, haproxyServices, keepalivedFiles, keepalivedServices } from '../clients/proxy-services.ts';
 import { isHostNameRatherThanIp, isIpv6 } from '../contract/address.ts';
 import {
   APP_ENV_FILE_NAME,
@@ -11,7 +11,7 @@ import {
   type ServiceName,
 } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
-import { monitoringMounts } from '../monitoring/containers.ts';
+import { monitoringMounts, monitoringServices } from '../monitoring/containers.ts';
 import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/service-kinds.ts';
 import { parseSize } from '../rules/size.ts';
 import asUser from '../scripts/as-user.sh';
@@ -21,6 +21,7 @@ import byName from '../scripts/by-name.sh';
 import feEntrypoint from '../scripts/fe-entrypoint.sh';
 import withNames from '../scripts/with-names.sh';
 import withSecrets from '../scripts/with-secrets.sh';
+import { composeServices, composeText } from './compose.ts';
 import { renderBeConf, renderFeConf } from './conf.ts';
 import {
   composeEnv,
@@ -30,10 +31,9 @@ import {
   renderEnvFile,
   renderFeEnv,
 } from './env-files.ts';
-import { createDigestHistoryLookup, type DigestHistory, type RecordedServiceDigest } from './kept-digests.ts';
+import { type DigestHistory, digestsOfService, type RecordedServiceDigest } from './kept-digests.ts';
 import { embeddedFileMounts, type MountedFile, mountedFile } from './mounted-file.ts';
-import { getOrCreate, RenderCache } from './render-cache.ts';
-import { replaceHostIpInEnvFile } from './service-digest.ts';
+import { composeServiceJson } from './service-digest.ts';
 import { beFolderName, beMountedFolders, beServiceName, feMountedFolders } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
@@ -52,49 +52,34 @@ export interface EmittedHost {
   readonly recordedDigests: readonly (readonly [ServiceName, readonly RecordedServiceDigest[]])[];
 }
 
-/** Returns a function that renders the folder of a host. It prepares the texts once for all hosts that are alike. */
+/** Returns a function that renders the folder of a host. */
 export function createHostFolderRenderer(cluster: Cluster, before: DigestHistory): (host: Host) => EmittedHost {
-  const cache = new RenderCache();
-  const renderersByGroup = new Map<string, (host: Host) => EmittedHost>();
+  // Most hosts have the same docker-compose.yml, and writing it as YAML for each of 1,000 hosts takes about two seconds.
+  const composeTextsByServices = new Map<string, string>();
 
   return host => {
-    const groupKey = hostGroupKey(cluster, host);
-    const render = getOrCreate(renderersByGroup, groupKey, () => createGroupRenderer(cluster, host, cache, before));
-    return render(host);
-  };
-}
+    const services = [
+      ...composeServices(host),
+      ...monitoringServices(host),
+      ...haproxyServices(host),
+      ...keepalivedServices(host),
+    ];
+    const key = JSON.stringify(services);
+    const compose = composeTextsByServices.get(key) ?? composeText(services);
+    composeTextsByServices.set(key, compose);
 
-/** Returns a key that is equal for hosts whose mounted files and Compose services differ only in HOST_IP. */
-function hostGroupKey({ master_host }: Cluster, host: Host): string {
-  const { address } = host;
-  // Give a host a group of its own if it runs monitoring or a proxy, whose files contain the address in many places. Do
-  // the same for `master_host`, whose FE has another FE_INDEX.
-  if (auxiliaryServicesOnHost(host).length > 0 || address === master_host) return address;
-
-  return JSON.stringify({ ...host, address: [isHostNameRatherThanIp(address), isIpv6(address)], ssh: null });
-}
-
-/**
- * Returns a function that renders the folder of any host in a group.
- * @param first represents all hosts that have the same `hostGroupKey`
- */
-function createGroupRenderer(
-  cluster: Cluster,
-  first: Host,
-  cache: RenderCache,
-  before: DigestHistory,
-): (host: Host) => EmittedHost {
-  const filesOfFirst = mountedFiles(cluster, first, cache);
-  const { services, text } = cache.shape(first);
-  const env = composeEnv(cluster, first, {});
-  const digestLookups = services.map(({ name, definitionJson }) => {
-    const inputs = { name, definitionJson, env, deploy_dir: first.deploy_dir, files: filesOfFirst, cache };
-    return [name, createDigestHistoryLookup(cluster, first, inputs, before)] as const;
-  });
-
-  return host => {
-    const mounted = filesOfFirst.map(file => replaceHostIpInEnvFile(file, host.address));
-    const recordedDigests = digestLookups.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
+    const mounted = mountedFiles(cluster, host);
+    const env = composeEnv(cluster, host, {});
+    const recordedDigests = services.map(([name, service]) => {
+      const inputs = {
+        name,
+        definitionJson: composeServiceJson(service),
+        env,
+        deploy_dir: host.deploy_dir,
+        files: mounted,
+      };
+      return [name, digestsOfService(cluster, host, inputs, before)] as const;
+    });
     const digests: DigestsByService = Object.fromEntries(
       recordedDigests.map(([name, [current]]) => [name, current?.digest]),
     );
@@ -102,10 +87,10 @@ function createGroupRenderer(
     const unmounted = [
       mountedFile('.env', renderEnvFile(composeEnv(cluster, host, digests))),
       mountedFile(APP_ENV_FILE_NAME, renderAppEnv(cluster, host)),
-      mountedFile('docker-compose.yml', text),
+      mountedFile('docker-compose.yml', compose),
     ];
     const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
-    return { files, compiled: compiledHost(cluster, host, listFiles(files, cache), digests), recordedDigests };
+    return { files, compiled: compiledHost(cluster, host, listFiles(files), digests), recordedDigests };
   };
 }
 
@@ -114,7 +99,7 @@ const script = (name: string, text: string, services: readonly ServiceName[]): M
   services.length === 0 ? [] : [{ path: `run/bin/${name}`, text, mode: '0755', services }];
 
 /** Returns the files that containers mount. They are part of the services' digests. */
-function mountedFiles(cluster: Cluster, host: Host, cache: RenderCache): MountedFile[] {
+function mountedFiles(cluster: Cluster, host: Host): MountedFile[] {
   const backends = host.be.map(be => beServiceName(be.index));
   const nodes = servicesWith(host, () => true);
   const nodesWithExtraHosts = Object.keys(host.extra_hosts).length === 0 ? [] : nodes;
@@ -123,7 +108,7 @@ function mountedFiles(cluster: Cluster, host: Host, cache: RenderCache): Mounted
 
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
-    ...host.be.flatMap(be => beFiles(cluster, host, be, cache)),
+    ...host.be.flatMap(be => beFiles(cluster, host, be)),
     ...script('be-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, beEntrypoint), backends),
     ...script('be-health-check.sh', beHealthCheck, backends),
     ...embeddedFileMounts(host.fe?.files ?? [], 'starrocks-fe'),
@@ -153,13 +138,10 @@ const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
   ...script('fe-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, feEntrypoint), ['starrocks-fe']),
 ];
 
-function beFiles(cluster: Cluster, host: Host, be: Be, cache: RenderCache): MountedFile[] {
+function beFiles(cluster: Cluster, host: Host, be: Be): MountedFile[] {
   const name = beServiceName(be.index);
-  const settings = [be.conf, host.be_java_options, cluster.version, spillFolder(be)] as const;
-  const conf = rewriteIpv4TemplateForAddress(
-    host.address,
-    cache.once('be.conf', JSON.stringify(settings), () => renderBeConf(...settings)),
-  );
+  const text = renderBeConf(be.conf, host.be_java_options, cluster.version, spillFolder(be));
+  const conf = rewriteIpv4TemplateForAddress(host.address, text);
 
   return [
     mountedFile(`${name}.env`, renderBeEnv(cluster, host, be), name),
@@ -168,10 +150,10 @@ function beFiles(cluster: Cluster, host: Host, be: Be, cache: RenderCache): Moun
 }
 
 /** Returns the entries of cluster.json for the files of a host's folder. */
-const listFiles = (files: readonly MountedFile[], cache: RenderCache): CompiledFile[] =>
+const listFiles = (files: readonly MountedFile[]): CompiledFile[] =>
   files.map(({ path, text, mode, services }) => ({
     path,
-    sha256: path.endsWith('.env') ? sha256(text) : cache.sha256(text),
+    sha256: sha256(text),
     mode,
     // Set `service` only if exactly one service mounts the file. The deploy installs a shared file together with the
     // first service that it deploys.

@@ -2,13 +2,7 @@ import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import { npmCommand } from '../diagnostics/command-text.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { canonicalJson, type DeclaredConfigHashByHost } from './declared-digests.ts';
-import {
-  effectiveConfigHasher,
-  isDigestFromV010,
-  type ServiceDigestInputs,
-  serviceAddress,
-  serviceDigestHasher,
-} from './service-digest.ts';
+import { hashEffectiveConfig, isDigestFromV010, type ServiceDigestInputs, serviceDigest } from './service-digest.ts';
 import { beServiceName } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
@@ -195,22 +189,14 @@ function withForcedRestarts(name: ServiceName, digest: string): string {
   return forced.length === 0 ? digest : sha256(`${digest} ${forced}`);
 }
 
-/**
- * Returns a function that computes, for any machine address, a service's digest and the hash of its effective
- * configuration, both as this release defines them.
- */
-function currentDigests(
+/** Returns a service's digest and the hash of its effective configuration, both as this release defines them. */
+const currentDigests = (
   inputs: ServiceDigestInputs,
   release: string,
-): (address: string) => Pick<RecordedServiceDigest, 'digest' | 'effectiveConfigHash'> {
-  const digestAt = serviceDigestHasher(inputs);
-  const effectiveHashAt = effectiveConfigHasher(inputs, release);
-
-  return address => ({
-    digest: withForcedRestarts(inputs.name, digestAt(address)),
-    effectiveConfigHash: withForcedRestarts(inputs.name, effectiveHashAt(address)).slice(0, 16),
-  });
-}
+): Pick<RecordedServiceDigest, 'digest' | 'effectiveConfigHash'> => ({
+  digest: withForcedRestarts(inputs.name, serviceDigest(inputs)),
+  effectiveConfigHash: withForcedRestarts(inputs.name, hashEffectiveConfig(inputs, release)).slice(0, 16),
+});
 
 /** Whether a container with this digest already runs this Compose service with these files, and so needs no restart. */
 export function isContainerDigestCurrent(
@@ -219,7 +205,7 @@ export function isContainerDigestCurrent(
   release: string,
   known: readonly RecordedServiceDigest[],
 ): boolean {
-  const now = currentDigests(inputs, release)(serviceAddress(inputs));
+  const now = currentDigests(inputs, release);
   if (digest === now.digest) return true;
 
   const isKept = known.some(
@@ -228,67 +214,43 @@ export function isContainerDigestCurrent(
   return isKept || isDigestFromV010(digest, inputs);
 }
 
-/**
- * A function that returns the digests of a service on one machine: the current one, then earlier ones that apply again
- * if an edit of cluster.yaml is reverted.
- * @param files the files that the machine with this address mounts
- */
-export type ServiceDigestHistoryLookup = (
-  address: string,
-  files: ServiceDigestInputs['files'],
-) => readonly RecordedServiceDigest[];
-
-/**
- * Returns a function that computes a service's current and earlier digests for an address. It serves all machines that
- * differ from `host` only in their address, so the shared work is done once.
- */
-export function createDigestHistoryLookup(
+/** Returns the digests of a service: the current one, then earlier ones that apply again if an edit of cluster.yaml is reverted. */
+export function digestsOfService(
   cluster: Cluster,
   host: Host,
   inputs: ServiceDigestInputs,
   before: DigestHistory,
-): ServiceDigestHistoryLookup {
-  const currentDigestsAt = currentDigests(inputs, cluster.version);
-  const declaredHashAt = declaredConfigHasher(cluster, host, inputs, before.declaredConfigHashes);
+): readonly RecordedServiceDigest[] {
+  const { digest, effectiveConfigHash } = currentDigests(inputs, cluster.version);
+  const declaredConfigHash = hashDeclaredService(cluster, host, inputs.name, before.declaredConfigHashes);
+  const key = `${host.address} ${inputs.name}`;
 
-  return (address, files) => {
-    const { digest, effectiveConfigHash } = currentDigestsAt(address);
-    const declaredConfigHash = declaredHashAt(address);
-    const key = `${address} ${inputs.name}`;
+  const known = before.recordedDigests.get(key);
+  if (known !== undefined) return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
 
-    const known = before.recordedDigests.get(key);
-    if (known !== undefined) return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
-
-    const last = before.previousDigestsByService.get(key);
-    const isFromV010 = last !== undefined && last !== digest && isDigestFromV010(last, { ...inputs, files });
-    return [
-      { digest: isFromV010 ? last : digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: isFromV010 },
-    ];
-  };
+  const last = before.previousDigestsByService.get(key);
+  const isFromV010 = last !== undefined && last !== digest && isDigestFromV010(last, inputs);
+  return [
+    { digest: isFromV010 ? last : digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: isFromV010 },
+  ];
 }
 
-/** Returns a function that hashes what cluster.yaml declares for a service at an address; `-` means no hash. */
-function declaredConfigHasher(
+/** Returns the hash of what cluster.yaml declares for a service; `-` means no hash. */
+function hashDeclaredService(
   cluster: Cluster,
   host: Host,
-  { name, cache }: ServiceDigestInputs,
+  name: ServiceName,
   hashesByHost: DeclaredConfigHashByHost,
-): (address: string) => string {
+): string {
   // Monitoring and proxy containers get no hash of their declaration. So any change of their rendered configuration
   // restarts them, even one that comes from an update of this program.
-  if (nodeKindOfService(name) === null) return () => '-';
+  const hostHash = hashesByHost.get(host.address);
+  if (nodeKindOfService(name) === null || hostHash === undefined) return '-';
 
   const { images, fe_ports } = cluster;
   const ports = host.be.find(({ index }) => beServiceName(index) === name)?.ports;
   const imageAndPorts = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
-  // Build the JSON of `[hostHash, ...imageAndPorts]` in two parts, so that the end, which most machines share, is
-  // cached.
-  const end = cache.once('declared hash', JSON.stringify(imageAndPorts), () => canonicalJson(imageAndPorts).slice(1));
-
-  return address => {
-    const hostHash = hashesByHost.get(address);
-    return hostHash === undefined ? '-' : withForcedRestarts(name, sha256(`["${hostHash}",${end}`)).slice(0, 16);
-  };
+  return withForcedRestarts(name, sha256(canonicalJson([hostHash, ...imageAndPorts]))).slice(0, 16);
 }
 
 /**

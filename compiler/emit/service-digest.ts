@@ -8,11 +8,11 @@ import {
   composeServiceAsInV010,
   fileDigestAsInV010,
   linesWithoutCommentsOrBlanks,
+  mountedFileDigest,
   toV020FileLayout,
   withoutConfinement,
 } from './legacy-digests.ts';
 import type { MountedFile } from './mounted-file.ts';
-import { composeServiceJson, type RenderCache } from './render-cache.ts';
 import { isConfFile } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
@@ -24,7 +24,6 @@ export interface ServiceDigestInputs {
   readonly env: EnvValues;
   readonly deploy_dir: string;
   readonly files: readonly MountedFile[];
-  readonly cache: RenderCache;
 }
 
 const ENV_FILE = /^[^/]+\.env$/;
@@ -37,64 +36,13 @@ const CAPACITY = /,capacity:\d+/g;
  * that it mounts, and its env without the variables for joining the cluster, all in the layout of release 0.2.0.
  */
 export const serviceDigest = (inputs: ServiceDigestInputs): string =>
-  serviceDigestHasher(inputs)(serviceAddress(inputs));
+  sha256(digestInput(inputs, renderDefinition(inputs), mountedFileDigest));
 
-/** Returns a service's digest for a machine's address. It serves all machines that differ only in address. */
-export type AddressToDigestFunction = (address: string) => string;
+/** Returns a Compose service as JSON for hashing. It omits the digest label, because a digest cannot cover itself. */
+export const composeServiceJson = (service: object): string =>
+  JSON.stringify(service, (key, value) => (key === 'starrocks-ha.digest' ? undefined : value));
 
-export const serviceDigestHasher = (inputs: ServiceDigestInputs): AddressToDigestFunction =>
-  hashPerAddress(inputs, 'service', template =>
-    digestInput(template, renderDefinition(template), (path, text) => inputs.cache.fileDigest(path, text)),
-  );
-
-/** Matches the HOST_IP line, the only line in which the files of otherwise equal machines differ. */
 const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
-
-/** Returns the address of the machine; '' for a service without an env file. */
-export function serviceAddress({ name, files }: ServiceDigestInputs): string {
-  const envFile = files.find(file => file.services.includes(name) && ENV_FILE.test(file.path));
-  return OWN_ADDRESS.exec(envFile?.text ?? '')?.[1] ?? '';
-}
-
-/** Returns the file with HOST_IP set to this address, if it is an env file. */
-export const replaceHostIpInEnvFile = (file: MountedFile, address: string): MountedFile =>
-  ENV_FILE.test(file.path) ? { ...file, text: file.text.replace(OWN_ADDRESS, () => `HOST_IP=${address}`) } : file;
-
-/**
- * Placeholder for the HOST_IP line. A definition may contain the same text, so only the last match is replaced: the env
- * file comes last, and no real value in it can look like this.
- */
-const ANY_ADDRESS = 'HOST_IP=<any>';
-
-/**
- * Returns a function that hashes the result of `render` for an address. `render` runs once for all machines that differ
- * only in their address.
- * @param purpose part of the cache key; it must cover all that `render` reads besides its argument
- * @param render must keep the HOST_IP line as it is
- */
-function hashPerAddress(
-  inputs: ServiceDigestInputs,
-  purpose: string,
-  render: (template: ServiceDigestInputs) => string,
-): AddressToDigestFunction {
-  const { name, definitionJson, cache } = inputs;
-  const mounted = inputs.files.filter(file => file.services.includes(name));
-  const envFile = mounted.find(({ path }) => ENV_FILE.test(path));
-  const [addressLine] = OWN_ADDRESS.exec(envFile?.text ?? '') ?? [];
-  if (envFile === undefined || addressLine === undefined) return () => sha256(render(inputs));
-
-  const envTemplate = { ...envFile, text: envFile.text.replace(addressLine, ANY_ADDRESS) };
-  const fileKeys = mounted.map(file => [file.path, file === envFile ? envTemplate.text : cache.sha256(file.text)]);
-  const cacheKey = JSON.stringify([purpose, name, inputs.env, inputs.deploy_dir, fileKeys]);
-  const rendered = cache.once(definitionJson, cacheKey, () =>
-    render({ ...inputs, files: mounted.map(file => (file === envFile ? envTemplate : file)) }),
-  );
-
-  const index = rendered.lastIndexOf(ANY_ADDRESS);
-  const before = rendered.slice(0, index);
-  const after = rendered.slice(index + ANY_ADDRESS.length);
-  return address => sha256(`${before}HOST_IP=${address}${after}`);
-}
 
 /** Whether release 0.1.0 gave this digest to a service with these settings. */
 export function isDigestFromV010(digest: string, inputs: ServiceDigestInputs): boolean {
@@ -137,12 +85,12 @@ const renderDefinition = ({ definitionJson, env, deploy_dir }: ServiceDigestInpu
     .replace(/(?<!\\)"\.\//g, () => `"${deploy_dir}/`);
 
 /**
- * Returns a function that hashes a service's effective configuration for a machine's address. The hash ignores the
+ * Returns the hash of a service's effective configuration. The hash ignores the
  * order of settings, and settings that have no effect.
  * @param release the StarRocks release, which determines the defaults
  */
-export const effectiveConfigHasher = (inputs: ServiceDigestInputs, release: string): AddressToDigestFunction =>
-  hashPerAddress(inputs, `effect on ${release}`, template => effectiveConfigText(template, release));
+export const hashEffectiveConfig = (inputs: ServiceDigestInputs, release: string): string =>
+  sha256(effectiveConfigText(inputs, release));
 
 function effectiveConfigText(inputs: ServiceDigestInputs, release: string): string {
   const mounted = inputs.files
@@ -150,7 +98,7 @@ function effectiveConfigText(inputs: ServiceDigestInputs, release: string): stri
     .map(({ path, text }) => {
       if (ENV_FILE.test(path)) return [path, effectiveEnvLines(path, text)];
       if (isConfFile(path)) return [path, effectiveConfLines(path, text, release)];
-      return [path, inputs.cache.fileDigest(path, text)];
+      return [path, mountedFileDigest(path, text)];
     });
 
   const definition = JSON.parse(renderDefinition(inputs)) as Definition;
@@ -209,7 +157,6 @@ export function digestInputsFromHostFolder(
   host: CompiledHost,
   name: ServiceName,
   files: ReadonlyMap<string, string>,
-  cache: RenderCache,
 ): ServiceDigestInputs {
   const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
   const definition = composeServiceJson(services?.[name] ?? {});
@@ -222,7 +169,7 @@ export function digestInputsFromHostFolder(
   });
 
   const env = parseEnvValues(files.get('.env') ?? '');
-  return { name, definitionJson: definition, env, deploy_dir: host.deploy_dir, files: mounted, cache };
+  return { name, definitionJson: definition, env, deploy_dir: host.deploy_dir, files: mounted };
 }
 
 const parseEnvValues = (text: string): EnvValues =>

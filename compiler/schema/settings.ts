@@ -67,31 +67,8 @@ export function readSettings<N extends SchemaNode>(schema: N, nodes: YamlNodesBy
   return readNode(schema, nodes) as ValuesWithSourceSpans<N>;
 }
 
-/** The cache key for a value that the file does not have. */
-const NOT_WRITTEN = {};
-/** Cached results by YAML node and schema, because thousands of machines can inherit one node from `defaults`. */
-const readCache = new WeakMap<object, Map<SchemaNode, unknown>>();
-const defaultsCache = new WeakMap<object, Map<SchemaNode, unknown>>();
-
-/** Returns the cached result for this object and schema, and calls `compute` if there is none. */
-function memoize<T>(cache: WeakMap<object, Map<SchemaNode, T>>, key: object, schema: SchemaNode, compute: () => T): T {
-  let results = cache.get(key);
-  if (results === undefined) {
-    results = new Map<SchemaNode, T>();
-    cache.set(key, results);
-  }
-
-  if (!results.has(schema)) results.set(schema, compute());
-  return results.get(schema) as T;
-}
-
-function readNode(reference: SchemaNode, nodes: YamlNodesByPriority): unknown {
-  const written = nodes.filter(node => node !== undefined);
-  if (written.length > 1) return readWritten(reference, written);
-  return memoize(readCache, written[0] ?? NOT_WRITTEN, reference, () => readWritten(reference, written));
-}
-
-function readWritten(reference: SchemaNode, nodes: YamlNodesByPriority): unknown {
+function readNode(reference: SchemaNode, candidates: YamlNodesByPriority): unknown {
+  const nodes = candidates.filter(node => node !== undefined);
   const { properties, required, items: item, ...schema } = resolveSchemaRef(reference);
   if (properties !== undefined) {
     // A mapping with a required key is not merged: a host's own bastion must not inherit the user of the one in
@@ -159,23 +136,18 @@ export function applyDefaults<N extends SchemaNode>(
   schema: N,
   values: ValuesWithSourceSpans<N>,
 ): ValuesWithDefaults<N> {
-  return applyDefaultsUncached(schema, values) as ValuesWithDefaults<N>;
+  return withDefaults(schema, values) as ValuesWithDefaults<N>;
 }
 
-function applyDefaultsCached(reference: SchemaNode, values: unknown): unknown {
-  if (typeof values !== 'object' || values === null) return applyDefaultsUncached(reference, values);
-  return memoize(defaultsCache, values, reference, () => applyDefaultsUncached(reference, values));
-}
-
-function applyDefaultsUncached(reference: SchemaNode, values: unknown): unknown {
+function withDefaults(reference: SchemaNode, values: unknown): unknown {
   const { properties, items: item, default: defaultValue = null } = resolveSchemaRef(reference);
   if (properties !== undefined) {
     const valuesByKey = values as Record<string, unknown>;
-    return mapProperties(properties, (inner, key) => applyDefaultsCached(inner, valuesByKey[key]));
+    return mapProperties(properties, (inner, key) => withDefaults(inner, valuesByKey[key]));
   }
 
   if (Array.isArray(values))
-    return item === undefined ? confLinesAsRecord(values) : values.map(value => applyDefaultsCached(item, value));
+    return item === undefined ? confLinesAsRecord(values) : values.map(value => withDefaults(item, value));
   return (values as Located<unknown> | undefined)?.value ?? defaultValue;
 }
 

@@ -6,7 +6,6 @@ import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { envKeysOutsideDigest } from '#compiler/emit/env-files.ts';
 import { CONF_LINES_ADDED_AFTER_V020 } from '#compiler/emit/legacy-digests.ts';
-import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { be, cluster, digestsOf, fe, host, randomCluster, resources, ulimits, withHost } from './sample.ts';
@@ -137,7 +136,6 @@ const digestWith = (path: string, text: string): string =>
     definitionJson: '{}',
     env: {},
     deploy_dir: '/',
-    cache: new RenderCache(),
     files: [{ path, text, mode: '0644', services: ['starrocks-fe'] }],
   });
 

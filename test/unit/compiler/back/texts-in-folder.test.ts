@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { isContainerDigestCurrent } from '#compiler/emit/kept-digests.ts';
-import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
 import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { side } from '../../planner/review/sides.ts';
@@ -23,12 +22,7 @@ it('the digest of each service can be recomputed from the files in its host fold
   const all = json.hosts.flatMap(host =>
     nodeServicesOf(host).map(({ name, digest }) => {
       const texts = new Map(host.files.map(({ path }) => [path, files.get(`hosts/${host.address}/${path}`) ?? '']));
-      return isContainerDigestCurrent(
-        digest,
-        digestInputsFromHostFolder(host, name, texts, new RenderCache()),
-        json.version,
-        [],
-      );
+      return isContainerDigestCurrent(digest, digestInputsFromHostFolder(host, name, texts), json.version, []);
     }),
   );
   expect(all).toEqual([true, true, true, true, true, true]);

@@ -1,6 +1,5 @@
 import { dirname, resolve } from 'node:path';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { withoutOptimizer } from '../../base/optimizer.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { findPrivilegedChanges } from '../../features/install/privileged-changes.ts';
 import { DURING_UPDATE_VARIABLE } from '../../features/install/repository-update.ts';
@@ -30,7 +29,7 @@ export const REVIEW_COMMAND: CommandDefinition = {
       .option(...SHARED_OPTIONS.cluster)
       .option(...SHARED_OPTIONS.knownHosts)
       .option('--json', 'the whole review as JSON'),
-  run: (options: ReviewOptions) => withoutOptimizer(() => reviewInTerminal(options)),
+  run: reviewInTerminal,
 };
 
 interface ReviewOptions {

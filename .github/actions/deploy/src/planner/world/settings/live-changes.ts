@@ -1,7 +1,6 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { isContainerDigestCurrent, type RecordedDigestsByService } from '#compiler/emit/kept-digests.ts';
-import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
 import { beEnvPrefix } from '#compiler/emit/service-folders.ts';
 import { confValueKind } from '#compiler/releases/known-settings.ts';
@@ -25,7 +24,7 @@ export function findLiveSettingChanges(
   texts: ConfSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, LiveSettingChange>> {
-  const sources: DigestSources = { ...texts, version: desired.version, cache: new RenderCache() };
+  const sources: DigestSources = { ...texts, version: desired.version };
   const isSameOnAllFrontends = sameOnAllFrontendsPredicate(desired, texts.declaredText);
   const changesByKey: Record<string, LiveSettingChange> = {};
 
@@ -49,14 +48,13 @@ type ConfSources = Omit<LiveChangeSources, 'runningMemoryLimitBytes'>;
 /** Everything that the digest of a node's container is computed from. */
 interface DigestSources extends ConfSources {
   readonly version: string;
-  readonly cache: RenderCache;
 }
 
 type DeclaredNode = Pick<ServicePlacement, 'host' | 'service'>;
 
 /** Whether the node's declared files give this digest, once the files in `replacedTexts` have those texts. */
 function givesDigest(
-  { declaredText, recordedDigests, version, cache }: DigestSources,
+  { declaredText, recordedDigests, version }: DigestSources,
   { host, service: { name } }: DeclaredNode,
   digest: string,
   replacedTexts: Readonly<Record<string, string>>,
@@ -64,7 +62,7 @@ function givesDigest(
   const texts = new Map(host.files.map(({ path }) => [path, declaredText(host.address, path) ?? '']));
   for (const [path, text] of Object.entries(replacedTexts)) texts.set(path, text);
 
-  const inputs = digestInputsFromHostFolder(host, name, texts, cache);
+  const inputs = digestInputsFromHostFolder(host, name, texts);
   return isContainerDigestCurrent(digest, inputs, version, recordedDigests.get(`${host.address} ${name}`) ?? []);
 }
 
@@ -310,7 +308,7 @@ export function findMemoryChanges(
   { declaredText, deployedText, runningMemoryLimitBytes, recordedDigests }: LiveChangeSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, MemoryChange>> {
-  const sources: DigestSources = { declaredText, deployedText, recordedDigests, version, cache: new RenderCache() };
+  const sources: DigestSources = { declaredText, deployedText, recordedDigests, version };
   const changesByKey: Record<string, MemoryChange> = {};
 
   for (const node of servicePlacementsOf(hosts).nodes) {
