@@ -17,6 +17,7 @@ import { containerFiles } from './rules/container-files.ts';
 import { firewallOf } from './rules/firewall.ts';
 import { defaultStorageFolder, folderForBeInstance } from './rules/folders.ts';
 import { registryLoginOf } from './rules/images-and-version.ts';
+import { checkLimits, withinErrorLimit } from './rules/limits.ts';
 import { type MemoryPlan, planMemory } from './rules/memory.ts';
 import { monitoringOnHost, monitoringPorts } from './rules/monitoring.ts';
 import { checkOtherClusters, type OtherCluster } from './rules/other-clusters.ts';
@@ -83,7 +84,7 @@ export function readCluster(input: {
   const { text: written, findings: encodingFindings } = decodeClusterFile(input.text);
   const { text, replacements, toOriginalSpan } = normalizeSource(written);
   const diagnosticsOf = (findings: readonly ClusterYamlFinding[]): Diagnostic[] => {
-    const inFile = findings.map(finding => mapFindingSpans(finding, toOriginalSpan));
+    const inFile = withinErrorLimit(findings).map(finding => mapFindingSpans(finding, toOriginalSpan));
     return toDiagnostics([...encodingFindings, ...inFile], input.file, written);
   };
 
@@ -101,9 +102,16 @@ export function readCluster(input: {
   const otherTool = detectConfigOfAnotherTool(root, input.file);
   if (otherTool !== undefined) return { cluster: null, diagnostics: diagnosticsOf([otherTool]), spellingFixes: [] };
 
+  const excess = checkLimits(root);
+  if (excess.length > 0) return { cluster: null, diagnostics: diagnosticsOf(excess), spellingFixes: [] };
+
   const canonical = canonicalize(root);
   const valueFixes = canonical.valueFixes.map(fix => ({ ...fix, at: toOriginalSpan(fix.at) }));
   const spellingFixes = mergeValueAndCharacterFixes(valueFixes, replacements);
+
+  // The canonical form can have more machines, because a line of addresses becomes a list.
+  const canonicalExcess = checkLimits(canonical.root);
+  if (canonicalExcess.length > 0) return { cluster: null, diagnostics: diagnosticsOf(canonicalExcess), spellingFixes };
 
   const draft = readUnvalidatedCluster(canonical.root);
   const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input));

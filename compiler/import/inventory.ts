@@ -1,4 +1,5 @@
 import { splitPort } from '../contract/address.ts';
+import { MAX_MACHINES } from '../rules/limits.ts';
 import type { ImportedFileSetting, ImportedKeyTracker } from './ledger.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 import { ImportError } from './server.ts';
@@ -139,7 +140,6 @@ function depthOf(group: InventoryGroup): number {
   return depth;
 }
 
-const MAX_RANGE_MACHINES = 10_000;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const RANGE = /\[(?:(\d*):(\d+)|([a-z]):([a-z]))(?::([1-9]\d*))?\]/i;
 
@@ -161,14 +161,14 @@ function expandHostPattern(pattern: string): string[] {
   const count = Math.floor((last - first) / Number(step)) + 1;
 
   const names: string[] = [];
-  for (let index = 0; index < count && names.length <= MAX_RANGE_MACHINES; index += 1) {
+  for (let index = 0; index < count && names.length <= MAX_MACHINES; index += 1) {
     const position = first + index * Number(step);
     const member = isAlphabetic ? LETTERS.charAt(position) : String(position).padStart(fromNumber.length, '0');
     names.push(...expandHostPattern(pattern.replace(range, member)));
   }
 
-  if (names.length === 0 || names.length > MAX_RANGE_MACHINES)
-    throw new ImportError(`The range ${pattern} must have 1 to ${MAX_RANGE_MACHINES} machines.`);
+  if (names.length === 0 || names.length > MAX_MACHINES)
+    throw new ImportError(`The range ${pattern} must have 1 to ${MAX_MACHINES} machines.`);
   return names;
 }
 

@@ -57,7 +57,7 @@ function tooLargeError(size: number): ClusterYamlFinding {
     code: 'E_FILE_SIZE',
     at: FILE_START,
     message: `The file has ${size} bytes, but cluster.yaml may have at most 1 MiB (1048576 bytes).`,
-    hint: 'Ten thousand addresses need a fifth of that: check what else is in the file.',
+    hint: 'A thousand addresses need 20 kB: check what else is in the file.',
   };
 }
 

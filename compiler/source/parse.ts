@@ -1,16 +1,11 @@
 import { type Document, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseAllDocuments, type YAMLMap } from 'yaml';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { type ExpandedSize, isWithinExpansionLimit } from './expansion.ts';
 import { checkFileCharacters } from './file-characters.ts';
 import { findLineMistake } from './line-mistakes.ts';
 import { FILE_START, type MapEntry, type Span, type YamlNode } from './node.ts';
 import { yamlTokens } from './tokens.ts';
 import * as refusal from './yaml-errors.ts';
-
-/**
- * The most YAML nodes that a file may expand to, where an alias counts as all nodes of its value. The limit allows
- * 10,000 hosts that share a long entry, but stops a few nested anchors from making billions of nodes.
- */
-const MAX_NODES = 1_000_000;
 
 const MAX_SYNTAX_ERRORS = 20;
 
@@ -21,7 +16,7 @@ const MAX_SYNTAX_ERRORS = 20;
  */
 export function parseClusterYaml(text: string): { root: YamlNode | null; findings: ClusterYamlFinding[] } {
   // Run these checks before parsing, because the parser would report only confusing consequences of such a mistake.
-  for (const check of [checkPasteArtifacts, checkFileCharacters, checkNestingDepth]) {
+  for (const check of [checkTokenCount, checkPasteArtifacts, checkFileCharacters, checkNestingDepth]) {
     const findings = check(text);
     if (findings.length > 0) return { root: null, findings };
   }
@@ -70,9 +65,10 @@ function errorsOf(document: Document.Parsed, text: string): ClusterYamlFinding[]
 /** Converts the library's nodes to ours, and refuses YAML that cluster.yaml does not allow. */
 class YamlConversion {
   readonly findings: ClusterYamlFinding[] = [];
-  readonly #anchors = new Map<string, { node: YamlNode; nodeCount: number }>();
+  readonly #anchors = new Map<string, { node: YamlNode; size: ExpandedSize }>();
   readonly #text: string;
-  #nodeCount = 0;
+  /** The size of what has been converted so far. */
+  #size: ExpandedSize = { values: 0, characters: 0 };
   #hasFoundSwallowedLine = false;
 
   constructor(text: string) {
@@ -92,12 +88,18 @@ class YamlConversion {
     if (source.tag !== undefined) this.findings.push(refusal.tagError(source.tag, at));
     if (this.findings.length === 0) this.findings.push(...this.#findSwallowedLine(source));
 
-    const countBefore = this.#nodeCount;
-    this.#nodeCount += 1;
+    const before = this.#size;
+    this.#grow({ values: 1, characters: isScalar(source) ? at.end - at.start : 0 });
     const node = this.#convertContent(source, at);
-    if (source.anchor !== undefined)
-      this.#anchors.set(source.anchor, { node, nodeCount: this.#nodeCount - countBefore });
+    if (source.anchor !== undefined) {
+      const size = { values: this.#size.values - before.values, characters: this.#size.characters - before.characters };
+      this.#anchors.set(source.anchor, { node, size });
+    }
     return node;
+  }
+
+  #grow({ values, characters }: ExpandedSize): void {
+    this.#size = { values: this.#size.values + values, characters: this.#size.characters + characters };
   }
 
   /** Finds a value that swallows the next lines, which were meant to be entries but begin in the wrong column. */
@@ -141,6 +143,7 @@ class YamlConversion {
         continue;
       }
 
+      this.#grow({ values: 0, characters: name.length });
       const earlierEntry = entries.get(name);
       const value = this.convert(pair.value, key);
       if (earlierEntry === undefined) entries.set(name, { key, value, lacksColon: pair.value === null });
@@ -152,8 +155,8 @@ class YamlConversion {
 
   #resolveAlias(name: string, at: Span): YamlNode {
     const anchor = this.#anchors.get(name);
-    this.#nodeCount += anchor?.nodeCount ?? 1;
-    if (anchor !== undefined && this.#nodeCount <= MAX_NODES) return anchor.node;
+    if (anchor !== undefined) this.#grow(anchor.size);
+    if (anchor !== undefined && isWithinExpansionLimit(this.#size)) return anchor.node;
 
     // An alias inside its own anchor's value is unknown too, because an anchor is registered only after its value has
     // been converted.
@@ -272,6 +275,24 @@ function offsetOfLine(text: string, line: number): number {
   let offset = 0;
   for (let passed = 1; passed < line; passed += 1) offset = text.indexOf('\n', offset) + 1;
   return offset;
+}
+
+/** Enough for 1,000 machines with 50 lines each. The parser needs seconds and half a gigabyte for a megabyte of short values. */
+const MAX_KEYS_AND_VALUES = 100_000;
+
+function checkTokenCount(text: string): ClusterYamlFinding[] {
+  if (text.length <= MAX_KEYS_AND_VALUES) return [];
+
+  let count = 0;
+  for (const { token, offset, inScalar } of yamlTokens(text)) {
+    if (inScalar || /^[-\]}*"']/.test(token)) count += 1;
+    if (count <= MAX_KEYS_AND_VALUES) continue;
+
+    const message = `The file has more than ${MAX_KEYS_AND_VALUES} keys and values.`;
+    const hint = 'Write settings of all hosts under `defaults`. A cluster may have at most 1000 machines.';
+    return [{ code: 'E_FILE_SIZE', at: { start: offset, end: offset + 1 }, message, hint }];
+  }
+  return [];
 }
 
 const MAX_DEPTH = 32;

@@ -2,6 +2,7 @@
 
 import type { YAMLError } from 'yaml';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { EXPANSION_LIMIT_TEXT } from './expansion.ts';
 import { findLineMistake } from './line-mistakes.ts';
 import { FILE_START, type Span } from './node.ts';
 
@@ -60,7 +61,7 @@ export const unknownAliasError = (name: string, at: Span): ClusterYamlFinding =>
 export const aliasBombError = (at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_ALIAS',
   at,
-  message: 'The aliases of the file expand to more than a million values.',
+  message: `The aliases of the file expand to ${EXPANSION_LIMIT_TEXT}.`,
   hint: 'Write the values themselves, or write settings of all hosts under `defaults`.',
 });
 

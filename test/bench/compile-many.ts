@@ -37,7 +37,7 @@ async function besideRelease(): Promise<string> {
   return `1,000 hosts beside 0.2.0: ${(median(now) / median(then)).toFixed(2)} times its processor time of ${shown(then)}`;
 }
 
-/** Compiling 1,000 hosts, and 10,000: the ratio is 10 when it is linear. */
+/** Compiling 100 hosts, and 1,000: the ratio is 10 when it is linear. */
 export async function compileMany(): Promise<string[]> {
   const took = async (count: number) => {
     const text = manyHosts(count);
@@ -47,12 +47,12 @@ export async function compileMany(): Promise<string[]> {
     });
   };
   const beside = await besideRelease();
-  const small = await took(1000);
-  const large = await took(10_000);
+  const small = await took(100);
+  const large = await took(1000);
   return [
-    `1,000 hosts: ${shown(small)}`,
+    `100 hosts: ${shown(small)}`,
     beside,
-    `10,000 hosts: ${shown(large)}, ${(median(large) / median(small)).toFixed(1)} times as long`,
+    `1,000 hosts: ${shown(large)}, ${(median(large) / median(small)).toFixed(1)} times as long`,
     `memory at its height: ${(process.resourceUsage().maxRSS / 1024).toFixed(0)} MiB`,
   ];
 }

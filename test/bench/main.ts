@@ -9,6 +9,7 @@ import { checkBackup } from './check-backup.ts';
 import { clientRetry } from './client-retry.ts';
 import { compileMany } from './compile-many.ts';
 import { deployFiles } from './deploy-files.ts';
+import { growth, refusals } from './growth.ts';
 import { killedRuns } from './killed-runs.ts';
 import { lookUpHosts } from './known-hosts.ts';
 import { largeCatalog, largeStatus } from './large-catalog.ts';
@@ -25,6 +26,8 @@ import { withData } from './with-data.ts';
 
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
   compile: compileMany,
+  growth,
+  refusals,
   'known-hosts': lookUpHosts,
   plan: planMany,
   prove: provePlans,

@@ -174,7 +174,7 @@ machines:
       means: "Another machine answers at the new `clients.address`."
       do: "Write an address that no machine has."
     E_BLOCKED:
-      means: "A firewall or a missing route blocks connections between the nodes."
+      means: "A firewall, a missing route or a bridge of Docker blocks connections between the nodes."
       do: "Open the ports that `generated/README.md` lists, or run `starrocks-ha doctor --fix`."
       also: D_BLOCKED
     E_FIREWALL:
@@ -703,8 +703,8 @@ cluster-yaml:
       means: "A file cannot have this name or place in the container."
       do: "Choose the name that the hint shows, or another path."
     E_FILE_SIZE:
-      means: "The file is larger than 1 MiB."
-      do: "Look for text that does not belong in the file. Even 10,000 addresses take only about 200 kB."
+      means: "The file exceeds [a limit](cluster-yaml.md#limits), such as 1 MiB or 1,000 machines."
+      do: "Look for text that does not belong in the file, or divide the machines among several clusters."
     E_FORMAT:
       means: "A value has the wrong form."
       do: "Write an [accepted form](values.md)."
@@ -777,7 +777,7 @@ cluster-yaml:
       means: "StarRocks has withdrawn this release."
       do: "Use the later one that the hint names."
     E_YAML_ALIAS:
-      means: "An alias has no complete anchor before it."
+      means: "An alias has no complete anchor before it, or the aliases expand beyond [the limit](cluster-yaml.md#limits)."
       do: "Write the value itself, or use `defaults`."
     E_YAML_DEPTH:
       means: "The file is nested too deeply."

@@ -272,7 +272,7 @@ describe('many hosts', () => {
     Array.from({ length: count }, (_, host) => `10.${1 + (host >> 14)}.${(host >> 7) & 127}.${1 + (host & 127)}`);
 
   it('are read in the order of the file', () => {
-    const all = addresses(10_000);
+    const all = addresses(1000);
     const text = `${withHosts(...all).replace('192.168.1.10', '10.1.0.1')}defaults: { fe: observer }\n`.replace(
       '- 10.1.0.1\n',
       '- { address: 10.1.0.1, fe: follower }\n',
@@ -281,7 +281,7 @@ describe('many hosts', () => {
   });
 
   it('with the same mistake cause one error that lists the lines', () => {
-    const wrong = withHosts(...addresses(3000).map(address => `${address}.1`));
+    const wrong = withHosts(...addresses(900).map(address => `${address}.1`));
     expectDiagnostics(
       diagnose(wrong).filter(line => line.includes('E_ADDRESS ')),
       ['5:5 E_ADDRESS'],
