@@ -5,7 +5,12 @@ import { knownConfKeys } from '../releases/known-settings.ts';
 import { isReservedEnvName } from '../rules/environment.ts';
 import { normalizeToAscii, ZERO_WIDTH_CHARACTERS } from '../source/file-characters.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
-import { type ImportOverrides, type ImportResult, type ImportSourceByNodeKind, writeClusterYaml } from './write.ts';
+import {
+  type ImportOverrides,
+  type ImportResult,
+  type ImportSourceByNodeKind,
+  writeClusterYamlOfFile,
+} from './write.ts';
 
 /** An env file of KEY=value lines. */
 interface EnvFile {
@@ -13,8 +18,10 @@ interface EnvFile {
   readonly values: Readonly<Record<string, string>>;
   /** The line number of each value, from 1. */
   readonly lineNumbersByKey: Readonly<Record<string, number>>;
-  /** Numbers of the lines that are not KEY=value, or whose key a later line sets again. */
+  /** Numbers of the lines that are not KEY=value. */
   readonly ignoredLineNumbers: readonly number[];
+  /** The lines whose key a later line sets again. */
+  readonly replacedLines: readonly { readonly line: number; readonly key: string }[];
 }
 
 const ASSIGNMENT = /^\s*(?:(?:export|set)\s+)?([A-Za-z_]\w*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
@@ -54,6 +61,7 @@ export function parseEnvFile(file: string, text: string): EnvFile {
   const values: Record<string, string> = Object.create(null);
   const lineNumbers: Record<string, number> = Object.create(null);
   const ignoredLineNumbers: number[] = [];
+  const replacedLines: { line: number; key: string }[] = [];
 
   const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
   for (const [index, line] of lines.entries()) {
@@ -66,12 +74,12 @@ export function parseEnvFile(file: string, text: string): EnvFile {
 
     const [, key = '', doubleQuoted, singleQuoted, plain = ''] = match;
     const replacedLineNumber = lineNumbers[key];
-    if (replacedLineNumber !== undefined) ignoredLineNumbers.push(replacedLineNumber);
+    if (replacedLineNumber !== undefined) replacedLines.push({ line: replacedLineNumber, key });
     values[key] = normalizeEnvValue(key, doubleQuoted ?? singleQuoted ?? withoutComment(plain));
     lineNumbers[key] = index + 1;
   }
 
-  return { file, values: { ...values }, lineNumbersByKey: { ...lineNumbers }, ignoredLineNumbers };
+  return { file, values: { ...values }, lineNumbersByKey: { ...lineNumbers }, ignoredLineNumbers, replacedLines };
 }
 
 /** The value that a file gives to a key. */
@@ -147,7 +155,7 @@ function userAddedEnvVariables(files: readonly EnvFile[], used: ReadonlySet<stri
  * @returns one sentence or none
  */
 function describeUnimportedLines(
-  { file, lineNumbersByKey, ignoredLineNumbers }: EnvFile,
+  { file, lineNumbersByKey, ignoredLineNumbers, replacedLines }: EnvFile,
   used: ReadonlySet<string>,
 ): string[] {
   const keys = Object.entries(lineNumbersByKey);
@@ -155,7 +163,11 @@ function describeUnimportedLines(
 
   const unimported = [
     ...keys.filter(([key]) => !used.has(key)).map(([key, line]) => ({ line, label: key })),
-    ...ignoredLineNumbers.map(line => ({ line, label: 'not KEY=value, or written again below' })),
+    ...ignoredLineNumbers.map(line => ({ line, label: 'not KEY=value' })),
+    ...replacedLines.map(({ line, key }) => ({
+      line,
+      label: `${key}, which line ${lineNumbersByKey[key]} sets again: delete the wrong one`,
+    })),
   ];
   if (unimported.length === 0) return [];
 
@@ -201,8 +213,15 @@ const feKeys: Readonly<Record<FePortName, readonly [string, ...string[]]>> = {
 const commonKeys = ['KAFKA_HOST', 'DEFAULT_REPLICATION_NUM', 'MASTER_HOST', 'MASTER_FE_HOST', 'CLUSTER', 'HOST_IP'];
 const usedKeys = {
   appEnv: new Set([...commonKeys, 'LOCAL_HOST']),
-  fe: new Set([...commonKeys, 'FE_INDEX', 'FE_ROLE', ...Object.values(feKeys).flat()]),
-  be: new Set([...commonKeys, 'BE_INDEX', 'FE_HOST', 'FE_QUERY_PORT', ...Object.values(BE_PORT_VARIABLES)]),
+  fe: new Set([...commonKeys, 'FE_INDEX', 'FE_ROLE', 'FE_HEAP_MIB', ...Object.values(feKeys).flat()]),
+  be: new Set([
+    ...commonKeys,
+    'BE_INDEX',
+    'BE_MEM_LIMIT',
+    'FE_HOST',
+    'FE_QUERY_PORT',
+    ...Object.values(BE_PORT_VARIABLES),
+  ]),
 };
 
 const title = (version: string | null): string =>
@@ -250,7 +269,7 @@ export function importEnvFiles(
     hosts: importedHosts,
     notes: machines.flatMap(unimportedLineNotes),
   };
-  return writeClusterYaml(cluster, overrides);
+  return writeClusterYamlOfFile(cluster, overrides);
 }
 
 function unimportedLineNotes({ appEnv, fe, be, fe_env, be_env }: Machine): string[] {
@@ -384,13 +403,21 @@ function hostEntryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): P
 
   const [firstFile, ...furtherFiles] = be;
   const ports = firstFile === undefined ? {} : portsOfBe(firstFile, problems);
-  const furtherInstances = furtherFiles.map(file => ({ ports: { ...defaultBePorts(), ...portsOfBe(file, problems) } }));
-  const severalBackends = be.length > 1 ? { count: be.length, instances: [{}, ...furtherInstances] } : undefined;
+  const limitOf = (file: EnvFile | undefined) =>
+    withoutEmptyValues({ mem_limit: file?.values['BE_MEM_LIMIT'] || undefined });
+  const furtherInstances = furtherFiles.map(file => ({
+    ...limitOf(file),
+    ports: { ...defaultBePorts(), ...portsOfBe(file, problems) },
+  }));
+  const backends =
+    be.length > 1 ? { count: be.length, instances: [limitOf(firstFile), ...furtherInstances] } : limitOf(firstFile);
+  const heapMib = consistentEnvNumber(envValuesInFiles(fe === null ? [] : [fe], 'FE_HEAP_MIB'), problems);
 
   return withoutEmptyValues({
     fe: fe === null ? 'none' : roleUnlessFollower(fe, problems),
-    be: firstFile === undefined ? 'none' : severalBackends,
+    be: firstFile === undefined ? 'none' : backends,
     ports,
+    resources: heapMib === undefined ? undefined : { fe_heap: `${heapMib}M` },
     fe_env,
     be_env,
   });

@@ -1,4 +1,5 @@
-import { parseDocument, visit } from 'yaml';
+import { type Document, isCollection, isScalar, parseDocument, visit } from 'yaml';
+import { abbreviateList } from '../diagnostics/message-text.ts';
 import { parseIpAddress } from '../forms/address.ts';
 import { type PlainYamlValue, parseAsSchemaValue, parseScalar } from '../forms/clean-value.ts';
 import { type BePortName, bePortNames, defaultPort, fePortNames } from '../ports/names.ts';
@@ -23,7 +24,7 @@ import {
   isFeRole,
   nodeKindOfRole,
 } from './server.ts';
-import { type ImportedCluster, type ImportOverrides, type ImportResult, writeClusterYaml } from './write.ts';
+import { type ImportedCluster, type ImportOverrides, type ImportResult, writeClusterYamlOfFile } from './write.ts';
 
 /** Whether the text is a topology or an inventory rather than an env file. */
 export const isInventoryOrTopologyText = (text: string): boolean =>
@@ -46,7 +47,10 @@ export function importTopology(
     const servers = parsed instanceof AnsibleInventory ? serversOfInventory(parsed) : parsed;
     const cluster = describeCluster(servers, keyTracker);
 
-    return writeClusterYaml({ ...cluster, headerComment: TITLE, version, notes: keyTracker.sentences() }, overrides);
+    return writeClusterYamlOfFile(
+      { ...cluster, headerComment: TITLE, version, notes: keyTracker.sentences() },
+      overrides,
+    );
   } catch (error) {
     if (error instanceof ImportError) return { clusterYaml: null, problems: [error.message] };
     throw error;
@@ -83,6 +87,7 @@ function readYaml(text: string, out: string): PlainMapping {
 
   const document = parseDocument(text, { schema: 'failsafe', merge: true, prettyErrors: false });
   const [error] = document.errors;
+  if (error?.code === 'DUPLICATE_KEY') throw duplicateKeyError(document, text, error.pos[0]);
   if (error !== undefined)
     throw new ImportError(`Line ${lineNumberAt(text, error.pos[0])} is not valid YAML: ${error.message}.`);
 
@@ -102,6 +107,29 @@ function readYaml(text: string, out: string): PlainMapping {
   } catch (cause) {
     throw new ImportError(`An alias cannot be resolved: ${cause instanceof Error ? cause.message : cause}.`);
   }
+}
+
+/** @param offset where the key appears for the second time */
+function duplicateKeyError(document: Document, text: string, offset: number): ImportError {
+  let sentence = `Line ${lineNumberAt(text, offset)} repeats a key. Delete one of the two.`;
+
+  visit(document, {
+    Map(_, { items }) {
+      const keys = items.flatMap(({ key, value }) =>
+        isScalar(key) ? [{ name: String(key.value), start: key.range?.[0] ?? 0, value }] : [],
+      );
+      const repeated = keys.find(({ start }) => start === offset);
+      if (repeated === undefined) return undefined;
+
+      const lines = keys.filter(({ name }) => name === repeated.name).map(({ start }) => lineNumberAt(text, start));
+      const cure = isCollection(repeated.value)
+        ? `Write \`${repeated.name}\` once, with all of its entries below it.`
+        : 'Keep the line with the value that the cluster has, and delete the others.';
+      sentence = `The key \`${repeated.name}\` appears ${lines.length} times, in lines ${abbreviateList(lines.map(String), 8)}. ${cure}`;
+      return visit.BREAK;
+    },
+  });
+  return new ImportError(sentence);
 }
 
 function describeCluster(

@@ -13,6 +13,7 @@ import { holdsSecret, suggestEnvName } from '../rules/secret-detection.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { lineNumberAt } from '../source/node.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
+import { withStockValues } from './stock-values.ts';
 
 /** Where the import found a machine's FE, BE and CN, as text for the user, such as `group fe` or `SHOW BACKENDS`. */
 export type ImportSourceByNodeKind = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
@@ -76,6 +77,16 @@ export type ImportResult = ImportSuccess | ImportFailure;
 export function writeClusterYaml(imported: ImportedCluster, overrides: ImportOverrides = {}): ImportResult {
   const entries = imported.hosts.map(({ entry }) => withSecretsAsVariables(withSshLogin(entry, overrides)));
   return writeUntilItCompiles({ ...imported, name: overrides.name ?? imported.name }, entries);
+}
+
+/** Like `writeClusterYaml`, for a file. A file names only some values, and the nodes have StarRocks' defaults for the others. */
+export function writeClusterYamlOfFile(imported: ImportedCluster, overrides: ImportOverrides): ImportResult {
+  const release = imported.version ?? RECOMMENDED_RELEASE;
+  const hosts = imported.hosts.map(({ entry, origins }) => ({ ...withStockValues(entry, release), origins }));
+  return writeClusterYaml(
+    { ...imported, hosts, notes: [...imported.notes, ...hosts.flatMap(({ notes }) => notes)] },
+    overrides,
+  );
 }
 
 function withSshLogin(entry: PlainMapping, { sshUser, sshPort }: ImportOverrides): PlainMapping {

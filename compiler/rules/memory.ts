@@ -38,6 +38,12 @@ export function planMemory(host: UnvalidatedHost): MemoryPlan {
   return total === undefined ? planWithoutTotal(host) : planWithTotal(host, total);
 }
 
+/** Returns the `mem_limit` that means the same outside of a container with this limit, of which a BE takes its percentage. */
+export function memLimitOfContainer(limit: string, containerBytes: number): string {
+  const percent = parsePercentage(limit);
+  return percent === undefined ? limit : `${Math.floor((containerBytes * percent) / 100 / mebibyte)}M`;
+}
+
 export function checkMemory(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   return checkEachHost(draft, host => {
     const belowMinimum = checkMinimums(host);

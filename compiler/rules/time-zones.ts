@@ -115,6 +115,15 @@ function whyOffsetIsRefused(zone: string, letters: string | undefined, sign: str
   };
 }
 
+/** Whether the compiler refuses this value of `TZ`. */
+export const isRefusedZone = (zone: string): boolean => whyZoneIsRefused(zone) !== undefined;
+
+/** Java calls a zone that it knows only by its offset `GMT+08:00`, which means the opposite in `TZ`. */
+export function zoneNameOfJavaZone(zone: string): string {
+  const [, sign, hours, minutes] = /^GMT([+-])0?(\d\d?):(\d\d)$/.exec(zone) ?? [];
+  return ZONES_BY_OFFSET[`${sign}${hours}${minutes === '00' ? '' : `:${minutes}`}`] ?? zone;
+}
+
 /** Node knows the zones that are newer than our list. It ignores capitals, so only its own spelling counts. */
 const isZoneName = (name: string): boolean =>
   ZONE_NAMES.has(name) || (name.includes('/') && clockOf(name)?.resolvedOptions().timeZone === name);

@@ -3,6 +3,16 @@ import { parse } from 'yaml';
 import { importTopology } from '#compiler/import/import-topology.ts';
 import { readCluster } from '#compiler/read.ts';
 
+/** StarRocks' defaults, where the compiler keeps less. */
+const FE_LOGS = {
+  audit_log_delete_age: '30d',
+  audit_log_roll_num: '90',
+  internal_log_roll_num: '90',
+  log_roll_size_mb: '1024',
+  profile_log_roll_size_mb: '1024',
+};
+const BE_LOGS = { sys_log_roll_mode: 'SIZE-MB-1024' };
+
 const stargo = `global: { user: sr, ssh_port: 2222 }
 fe_servers:
   - { host: 10.0.0.1, query_port: 9031 }
@@ -60,7 +70,7 @@ be_servers:
   });
   const [host] = cluster?.hosts ?? [];
   expect(host?.folders).toMatchObject({ fe_meta: '/data/fe/meta', fe_log: '/data/fe/log' });
-  expect(host?.fe?.conf).toEqual({ qe_slow_log_ms: '777' });
+  expect(host?.fe?.conf).toEqual({ ...FE_LOGS, qe_slow_log_ms: '777' });
   expect(host?.be[0]).toMatchObject({
     storage: [{ path: '/data/be' }],
     conf: { create_tablet_worker_count: '4' },
@@ -159,7 +169,9 @@ describe('importing a StarGo topology or an Ansible inventory', () => {
     ],
     [topology('config: { default_replication_num: 1 }'), 1, []],
   ])('of %j sets default_replication_num to %i', (text, replicas, notes) => {
-    expect(imported(text)).toMatchObject({ cluster: { default_replication_num: replicas }, notes });
+    const found = imported(text);
+    expect(found.cluster?.default_replication_num).toBe(replicas);
+    expect(found.notes.filter(note => note.includes('replication'))).toEqual(notes);
   });
 });
 
@@ -193,7 +205,7 @@ describe('importing a topology or inventory', () => {
     ],
   ])('carries the setting over into cluster.yaml: %s%s', (fe, be, entry) => {
     const { written, notes, cluster } = imported(topology(fe, be));
-    expect(written.hosts).toEqual([{ address: '10.0.0.1', ...entry }]);
+    expect(written.hosts).toMatchObject([{ address: '10.0.0.1', ...entry }]);
     expect([cluster !== null, notes.filter(note => note.startsWith('Not'))]).toEqual([true, []]);
   });
 
@@ -204,9 +216,9 @@ be_servers:
   - { host: a, storage_dir: /d2, be_port: 9060 }
 cn_servers: [{ host: a, thrift_port: 9160 }]`);
     expect(cluster?.hosts[0]?.be.map(({ storage, ports, conf }) => [storage[0]?.path, ports.be_port, conf])).toEqual([
-      ['/d1', 9061, { max_compaction_concurrency: '2' }],
-      ['/d2', 9060, {}],
-      [null, 9160, {}],
+      ['/d1', 9061, { ...BE_LOGS, max_compaction_concurrency: '2' }],
+      ['/d2', 9060, BE_LOGS],
+      [null, 9160, BE_LOGS],
     ]);
   });
 
@@ -236,8 +248,8 @@ cn_servers: [{ host: a, thrift_port: 9160 }]`);
 
   it('drops a setting that the compiler would refuse, and says so', () => {
     const { notes, cluster } = imported(topology('config: { qe_slow_log_ms: 777, sys_log_level: "`id`" }'));
-    expect(cluster?.hosts[0]?.fe?.conf).toEqual({ qe_slow_log_ms: '777' });
-    expect(notes[0]).toMatch(/^Not imported: fe_conf\.sys_log_level of 10\.0\.0\.1\. /);
+    expect(cluster?.hosts[0]?.fe?.conf).toEqual({ ...FE_LOGS, qe_slow_log_ms: '777' });
+    expect(notes).toContainEqual(expect.stringMatching(/^Not imported: fe_conf\.sys_log_level of 10\.0\.0\.1\. /));
   });
 
   it('replaces a secret with the name of an environment variable', () => {
@@ -253,6 +265,28 @@ cn_servers: [{ host: a, thrift_port: 9160 }]`);
       problems: [expect.stringContaining('under `shared_data`')],
       uncompilableText: expect.stringContaining('master_host: 10.0.0.1\n'),
     });
+  });
+});
+
+describe('a value that a file does not name', () => {
+  it.each([
+    ['a topology', stargo],
+    ['an inventory in YAML', ansible],
+    ['an inventory in INI', ini],
+  ])("of %s is StarRocks' default, and the import names what changes", (_kind, text) => {
+    const { cluster, notes } = imported(text);
+    expect(cluster?.hosts.map(({ fe, be }) => [fe?.heap_mib, fe?.conf, be[0]?.mem_limit, be[0]?.conf])).toEqual([
+      [8192, FE_LOGS, '90%', BE_LOGS],
+      [undefined, undefined, '90%', BE_LOGS],
+    ]);
+    for (const said of ['no heap', 'no memory limit', 'no time zone', 'audit_log_enable_compress false → true'])
+      expect(notes.join()).toContain(said);
+  });
+
+  it('is named if two BEs cannot both keep it', () => {
+    const { cluster, notes } = imported('fe_servers: [a]\nbe_servers: [b, b]');
+    expect(cluster?.hosts[1]?.be.map(({ mem_limit }) => mem_limit)).toEqual(['45%', '45%']);
+    expect(notes.join()).toContain("cannot each keep StarRocks' `mem_limit` of 90%");
   });
 });
 
@@ -311,12 +345,20 @@ it.each([
   ['[fe]\na\n[be]\na:2222', 'Ansible ignores the port in a:2222'],
   ['fe_servers: [a]', 'No host has a BE'],
   ['[master]\na\n[observer]\na', 'a is an observer and a leader'],
-  ['[fe]\na[3:1]', 'The range a[3:1] must have 1 to 10000 machines.'],
-  ['[fe]\na[1:9999][1:9999]', 'must have 1 to 10000 machines.'],
+  ['[fe]\na[3:1]', 'The range a[3:1] must have 1 to 1000 machines.'],
+  ['[fe]\na[1:9999][1:9999]', 'must have 1 to 1000 machines.'],
   ['[fe]\na b', 'Line 2 has a variable that is not `name=value`.'],
   ['[fe]\na ansible_host="{{ ip }}"', 'The address of a is an Ansible template.'],
   ['fe_servers: [{ ip: a }]', 'Entry 1 of fe_servers has no `host`.'],
-  ['fe_servers: [a]\nfe_servers: [b]', 'Line 2 is not valid YAML'],
+  ['fe_servers: [a\nbe_servers: b', 'is not valid YAML'],
+  [
+    'fe_servers: [a]\nbe_servers: [a]\nbe_servers: [b]\nbe_servers: [c]',
+    'The key `be_servers` appears 3 times, in lines 2, 3, 4. Write `be_servers` once, with all of its entries below it.',
+  ],
+  [
+    'fe_servers:\n  - host: a\n    role: x\n    role: y',
+    'The key `role` appears 2 times, in lines 3, 4. Keep the line',
+  ],
   ['fe_servers: [*a]', 'An alias cannot be resolved'],
 ])('importing %j is refused with: %s', (text, problem) => {
   expect(importTopology(text, null)).toMatchObject({ clusterYaml: null, problems: [expect.stringContaining(problem)] });

@@ -21,12 +21,25 @@ const three = (...more: HostEnvFiles[]): HostEnvFiles[] => [
 ];
 
 describe('importing env files', () => {
-  it('writes a minimal cluster.yaml for three hosts with default settings', () => {
+  it("writes StarRocks' defaults for three hosts that name no settings", () => {
     expect(importEnvFiles(three()).clusterYaml?.replace(/^#.*\n/gm, '')).toBe(`
 cluster: starrocks
 starrocks:
   version: 4.1.8
 master_host: 192.168.1.10
+defaults:
+  be:
+    mem_limit: 90%
+  resources:
+    fe_heap: 8G
+  fe_conf:
+    log_roll_size_mb: 1024
+    profile_log_roll_size_mb: 1024
+    audit_log_roll_num: 90
+    audit_log_delete_age: 30d
+    internal_log_roll_num: 90
+  be_conf:
+    sys_log_roll_mode: SIZE-MB-1024
 hosts:
   - 192.168.1.10
   - 192.168.1.11
@@ -64,6 +77,18 @@ master_host: 192.168.1.10
 default_replication_num: 2
 kafka_host: 192.168.1.50
 defaults:
+  be:
+    mem_limit: 90%
+  resources:
+    fe_heap: 8G
+  fe_conf:
+    log_roll_size_mb: 1024
+    profile_log_roll_size_mb: 1024
+    audit_log_roll_num: 90
+    audit_log_delete_age: 30d
+    internal_log_roll_num: 90
+  be_conf:
+    sys_log_roll_mode: SIZE-MB-1024
   ports:
     http_port: 18030
 hosts:
@@ -150,13 +175,13 @@ hosts:
   it('takes over environment variables, once where all machines have the same', () => {
     const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
     expect(importEnvFiles(hosts.map(address => zoned(address, 'Asia/Shanghai'))).clusterYaml).toContain(
-      '\ndefaults:\n  fe_env:\n    TZ: Asia/Shanghai\nhosts:\n  - 192.168.1.10\n',
+      '\n  fe_env:\n    TZ: Asia/Shanghai\nhosts:\n  - 192.168.1.10\n',
     );
     const { clusterYaml } = importEnvFiles(
       hosts.map((address, index) => zoned(address, index === 2 ? 'UTC' : 'Asia/Shanghai')),
     );
     expect(clusterYaml).toContain('\n  - address: 192.168.1.12\n    fe_env:\n      TZ: UTC\n');
-    expect(clusterYaml).not.toContain('defaults:');
+    expect(clusterYaml).not.toContain('\n  fe_env:');
   });
 
   it('replaces secrets with variable names, and drops variables that differ between the BEs of a machine', () => {
@@ -174,7 +199,8 @@ hosts:
     'keeps the secret-looking value %s out of cluster.yaml, whatever its variable is called',
     value => {
       const { clusterYaml, notes } = importEnvFiles([zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`)]);
-      expect(clusterYaml).toContain('    fe_env:\n      TZ: UTC\n    fe_secrets:\n      LOGIN: LOGIN\n');
+      expect(clusterYaml).toContain('    fe_env:\n      TZ: UTC\n');
+      expect(clusterYaml).toContain('    fe_secrets:\n      LOGIN: LOGIN\n');
       expect(`${clusterYaml}${notes}`).not.toMatch(/hunter2/i);
       expect(notes).toContain('Give the deploy the secrets of the FEs as LOGIN.');
     },
@@ -245,7 +271,7 @@ hosts:
     bes: fc.integer({ min: 0, max: 3 }),
   });
 
-  it('recovers the addresses, roles and ports of any compiled cluster', () => {
+  it('recovers the addresses, roles, ports and memory of any compiled cluster', () => {
     fc.assert(
       fc.property(
         fc.array(shape, { maxLength: 4 }),
@@ -257,7 +283,9 @@ hosts:
             .map(({ fe: role, bes }, index) =>
               host(`192.168.1.${index + 11}`, {
                 fe: role === null ? null : fe({ role }),
-                be: Array.from({ length: bes }, (_, number) => be(number + shift)).map((one, number) => ({
+                be: Array.from({ length: bes }, (_, number) =>
+                  be(number + shift, { mem_limit: `${20 + number}%` }),
+                ).map((one, number) => ({
                   ...one,
                   index: number,
                 })),
@@ -272,7 +300,12 @@ hosts:
             master: json?.master_host,
             replication: json?.default_replication_num,
             name: json?.cluster,
-            hosts: json?.hosts.map(one => [one.address, one.fe?.role, one.be.map(({ ports }) => ports)]),
+            hosts: json?.hosts.map(one => [
+              one.address,
+              one.fe?.role,
+              one.fe?.heap_mib,
+              one.be.map(({ ports, mem_limit }) => [ports, mem_limit]),
+            ]),
           });
           expect(facts(again.clusterJson)).toEqual(facts(emitCluster(of).clusterJson));
         },

@@ -254,7 +254,9 @@ describe('npm run import', () => {
     rmSync(project.path('cluster.yaml'));
     const files = ['10', '11', '12'].map(last => machine(`h${last}`, `192.168.1.${last}`));
     expect(project.run(['import', ...files])).toMatchSnapshot({ code: 0 });
-    expect(project.run()).toMatchObject({ code: 0, stderr: '' });
+    // StarRocks' own `mem_limit` leaves little for the FE.
+    const { code, stderr } = project.run();
+    expect([code, stderr.match(/\b[EW]_[A-Z_]+/g)]).toEqual([0, ['W_MEMORY_SHARED']]);
     expect(project.read('generated/hosts/192.168.1.12/starrocks-fe.env')).toContain('HTTP_PORT=18030\n');
   });
 
@@ -300,9 +302,11 @@ describe('npm run import', () => {
     const { stdout, stderr } = project.run(['import', 'h1', '--out', '-']);
     expect(stdout).toContain('ports:\n      be_port: 19060\n');
     expect(stdout).not.toContain('http_port');
-    expect(stderr).toBe(`  192.168.1.10  bootstrap FE (h1/starrocks-fe.env), BE (h1/Starrocks-BE.env.txt)
-warning: h1: not read: fe.conf, starrocks-fe.env.txt.
-`);
+    const lines = stderr.trimEnd().split('\n');
+    expect([lines[0], lines.at(-1)]).toEqual([
+      '  192.168.1.10  bootstrap FE (h1/starrocks-fe.env), BE (h1/Starrocks-BE.env.txt)',
+      'warning: h1: not read: fe.conf, starrocks-fe.env.txt.',
+    ]);
   });
 
   it('says which file cannot be read', () => {

@@ -31,8 +31,12 @@ const errors = (text: string): string[] =>
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ message }) => message);
 
-const FE_DEFAULTS_CHANGE = expect.stringMatching(/^The compiled fe.conf changes .*audit_log_delete_age 30d → 7d/);
-const BE_DEFAULTS_CHANGE = expect.stringMatching(/^The compiled be.conf changes .*sys_log_roll_mode/);
+const FE_DEFAULTS_CHANGE = expect.stringMatching(
+  /^The compiled fe.conf changes .*audit_log_enable_compress false → true/,
+);
+const BE_DEFAULTS_CHANGE = expect.stringMatching(
+  /^The compiled be.conf changes .*loop_count_wait_fragments_finish 2 → 10/,
+);
 
 test('importing three machines with containers gives a complete cluster.yaml that compiles', () => {
   const seen = inContainers(cluster(3, { be_settings: knownValue({}) }));
@@ -75,8 +79,15 @@ defaults:
   resources:
     fe_heap: 16384M
   fe_conf:
+    log_roll_size_mb: 1024
+    profile_log_roll_size_mb: 1024
+    audit_log_roll_num: 90
+    audit_log_delete_age: 30d
+    internal_log_roll_num: 90
     qe_slow_log_ms: 777
     audit_log_modules: query
+  be_conf:
+    sys_log_roll_mode: SIZE-MB-1024
   ssh:
     user: deploy
     sudo: true
@@ -104,12 +115,22 @@ master_host: 10.0.0.11
 defaults:
   be:
     mem_limit: 90%
+  resources:
+    fe_heap: 8192M
+  fe_conf:
+    log_roll_size_mb: 1024
+    profile_log_roll_size_mb: 1024
+    audit_log_roll_num: 90
+    audit_log_delete_age: 30d
+    internal_log_roll_num: 90
+  be_conf:
+    sys_log_roll_mode: SIZE-MB-1024
 hosts:
   - 10.0.0.11
   - 10.0.0.12
   - 10.0.0.13
 `);
-  expect(notes).toHaveLength(6);
+  expect(notes).toHaveLength(7);
   expect(notes.at(-1)).toMatch(/^Nobody looked at the machines over SSH: /);
   for (const one of notes) expect(clusterYaml).toContain(`# - ${one}`);
   expect(errors(clusterYaml)).toEqual([]);
@@ -117,7 +138,7 @@ hosts:
 
 test('importing thirty machines defaults to `fe: none`, and lists the three with an FE explicitly', () => {
   const { clusterYaml } = importRunningCluster(cluster(30), {}, null);
-  expect(body(clusterYaml)).toContain('defaults:\n  fe: none\nhosts:\n');
+  expect(body(clusterYaml)).toContain('defaults:\n  fe: none\n');
   expect(body(clusterYaml)).toContain(
     '  - address: 10.0.0.13\n    fe: follower\n    be:\n      mem_limit: 90%\n  - 10.0.0.14\n',
   );
@@ -261,7 +282,7 @@ test('import takes a setting that this program does not know only if the conf fi
   );
   const conf = 'JAVA_OPTS="-Xmx4096m"\nbrand_new = 7\n';
   const { clusterYaml } = described({ '10.0.0.11': knownValue(machine(node('fe', { confText: conf }))) });
-  expect(body(clusterYaml)).toContain('    fe_conf:\n      brand_new: 7\n');
+  expect(body(clusterYaml)).toContain('\n      brand_new: 7\n');
   expect(clusterYaml).not.toContain('enable_http_auth');
 });
 
@@ -273,7 +294,7 @@ test("import keeps a setting's older name from the conf file, and notes settings
     { '10.0.0.11': knownValue(machine(node('fe', { confText: 'disable_balance = true\n' }))) },
     null,
   );
-  expect(body(clusterYaml)).toContain('    fe_conf:\n      disable_balance: true\n');
+  expect(body(clusterYaml)).toContain('\n      disable_balance: true\n');
   expect(notes).toContain(
     'The FE on 10.0.0.11 runs with qe_slow_log_ms = 777, which fe.conf lacks: unless that is the default of 4.1.8, its next restart forgets it.',
   );
@@ -318,9 +339,28 @@ shared_data:
   secrets:
     aws.s3.access_key: AWS_S3_ACCESS_KEY
     aws.s3.secret_key: AWS_S3_SECRET_KEY
+defaults:
+  fe_conf:
+    log_roll_size_mb: 1024
+    profile_log_roll_size_mb: 1024
+    audit_log_roll_num: 90
+    audit_log_delete_age: 30d
+    internal_log_roll_num: 90
 hosts:
-  - 10.0.0.11
-  - 10.0.0.12
+  - address: 10.0.0.11
+    cn:
+      mem_limit: 90%
+      be_conf:
+        sys_log_roll_mode: SIZE-MB-1024
+    resources:
+      fe_heap: 8192M
+  - address: 10.0.0.12
+    cn:
+      mem_limit: 90%
+      be_conf:
+        sys_log_roll_mode: SIZE-MB-1024
+    resources:
+      fe_heap: 8192M
   - address: 10.0.0.13
     cn: none
 `);
@@ -401,12 +441,18 @@ describe('a value that the compiler would change', () => {
 
   test("is kept if the conf file has it, even if it is StarRocks' default", () => {
     const { host, notes } = importWith(
-      'audit_log_delete_age = 30d\naudit_log_roll_num = 90\nqe_slow_log_ms = 5000\nsys_log_level = INFO\n',
+      'audit_log_delete_age = 7d\naudit_log_enable_compress = false\nqe_slow_log_ms = 5000\nsys_log_level = INFO\n',
       'sys_log_level = WARNING\nsys_log_roll_num = 10\n',
     );
-    expect(host.fe_conf).toEqual({ audit_log_delete_age: '30d', audit_log_roll_num: 90 });
-    expect(host.be_conf).toEqual({ sys_log_level: 'WARNING' });
-    expect(notes).not.toMatch(/audit_log_(delete_age|roll_num)|sys_log_level/);
+    expect(host.fe_conf).toEqual({
+      audit_log_enable_compress: false,
+      audit_log_roll_num: 90,
+      internal_log_roll_num: 90,
+      log_roll_size_mb: 1024,
+      profile_log_roll_size_mb: 1024,
+    });
+    expect(host.be_conf).toEqual({ sys_log_level: 'WARNING', sys_log_roll_mode: 'SIZE-MB-1024' });
+    expect(notes).not.toMatch(/audit_log_(delete_age|roll_num|enable_compress)|sys_log_level/);
   });
 
   test('is kept if it is a JVM option that only resembles ours', () => {
@@ -429,7 +475,7 @@ describe('a value that the compiler would change', () => {
 
   test("stays below StarRocks' home if it is a path there", () => {
     const { host } = importWith('', 'user_function_dir = ${STARROCKS_HOME}/lib/udf2\n');
-    expect(host.be_conf).toEqual({ user_function_dir: '${STARROCKS_HOME}/lib/udf2' });
+    expect(host.be_conf.user_function_dir).toBe('${STARROCKS_HOME}/lib/udf2');
   });
 
   test('is named, without its value, if cluster.yaml has no line for it', () => {
@@ -451,5 +497,60 @@ describe('a value that the compiler would change', () => {
       be_java_options: LANG,
     });
     expect(notes).toContainEqual(expect.stringContaining('/ssd/cache'));
+  });
+});
+
+describe('a value that a node has from its machine', () => {
+  const GIB = 2 ** 30;
+  const bare = { container: null, confText: '' };
+
+  function importOne(zone: string | undefined, fe: Partial<RunningNode>, be: Partial<RunningNode>, gib = 128) {
+    const seen = cluster(1, { fe_time_zones: zone === undefined ? {} : { '10.0.0.11': zone } }, 1);
+    const inventory = { ...machine(node('fe', fe), node('be', be)), memory_bytes: gib * GIB };
+    const { clusterYaml, notes } = importRunningCluster(seen, { '10.0.0.11': knownValue(inventory) }, null);
+    return { host: parse(clusterYaml).hosts[0], notes: notes.join('\n') };
+  }
+
+  test.each<[string, string, Partial<RunningNode>, (string | undefined)[]]>([
+    ['a link', 'Asia/Shanghai', { timeZone: 'Asia/Shanghai' }, ['Asia/Shanghai', 'Asia/Shanghai']],
+    ['a copied file', 'Asia/Shanghai', {}, ['Asia/Shanghai', 'Asia/Shanghai']],
+    ['a zone without a name', 'GMT+08:00', {}, ['Asia/Shanghai', 'Asia/Shanghai']],
+    ['a variable', 'Asia/Tokyo', { env: { TZ: 'Asia/Tokyo' }, timeZone: 'UTC' }, ['Asia/Tokyo', 'Asia/Tokyo']],
+    ['another zone in Java', 'Asia/Tokyo', { timeZone: 'Etc/UTC' }, ['Asia/Tokyo', undefined]],
+    ['UTC', 'Etc/UTC', { timeZone: 'Etc/UTC' }, [undefined, undefined]],
+  ])('is the time zone of nodes without a container, by %s', (_how, zone, seen, zones) => {
+    const { host } = importOne(zone, { ...bare, ...seen }, { ...bare, ...seen });
+    expect([host.fe_env?.TZ, host.be_env?.TZ]).toEqual(zones);
+  });
+
+  test('is no new variable for a container that mounts the zone, so that `adopt` finds no difference', () => {
+    const mounting = container({ mount_sources_by_target: { '/etc/localtime': '/etc/localtime' } });
+    const { host } = importOne('Asia/Shanghai', { container: mounting }, { timeZone: 'UTC' });
+    expect([host.fe_env, host.fe_files]).toEqual([undefined, { '/etc/localtime': '/etc/localtime' }]);
+  });
+
+  test('is named if nobody could tell the time zone', () => {
+    expect(importOne(undefined, bare, bare).notes).toContain('they will run in UTC');
+  });
+
+  test("is the share that a BE has of its container's memory", () => {
+    const limited = container({ ...node('be').container, memory_limit_bytes: 10 * GIB });
+    expect(importOne('UTC', {}, { container: limited }).host.be.mem_limit).toBe('9216M');
+  });
+
+  test("is named if StarRocks' defaults exceed the machine, and lowered for a node that restarts anyway", () => {
+    expect(importOne('UTC', bare, bare).host).toMatchObject({
+      resources: { fe_heap: '8192M' },
+      be: { mem_limit: '90%' },
+    });
+
+    const small = importOne('UTC', bare, bare, 32);
+    expect([small.host.be.mem_limit, small.notes]).toEqual(['65%', expect.stringContaining('mem_limit 90% → 65%')]);
+    const adopted = importOne('UTC', { confText: '' }, {}, 32);
+    expect([adopted.host.be.mem_limit, adopted.notes]).toEqual(['90%', expect.stringContaining('lower one of them')]);
+  });
+
+  test('is named if it is a heap that the JVM has chosen', () => {
+    expect(importOne('UTC', { confText: 'JAVA_OPTS="-Xss4m"' }, {}).notes).toContain('leave the heap to a share');
   });
 });

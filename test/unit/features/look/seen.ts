@@ -100,6 +100,7 @@ export function cluster(machines: number, more: Partial<ClusterSurvey> = {}, fes
     table_replication: knownValue([]),
     disks: Object.fromEntries(backends.map(({ id }) => [id, knownValue([disk()])])),
     fe_settings: Object.fromEntries(frontends.map(({ host }) => [host, knownValue({ qe_max_connection: '4096' })])),
+    fe_time_zones: Object.fromEntries(frontends.map(({ host }) => [host, 'Etc/UTC'])),
     fe_setting_aliases: { disable_balance: 'tablet_sched_disable_balance' },
     be_settings: knownValue({}),
     ...more,

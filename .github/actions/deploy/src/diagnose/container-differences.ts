@@ -4,10 +4,12 @@ import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
+import { LOG_RETENTION_KEY, STOCK_MEM_LIMIT } from '#compiler/import/stock-values.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { isFeDefault } from '#compiler/releases/known-settings.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
+import { memLimitOfContainer } from '#compiler/rules/memory.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
 import type { HandMadeContainer } from '../planner/world/machines/observed-machine.ts';
 import { isComputeService, nodeServicesOf } from '../planner/world/nodes/placement.ts';
@@ -26,12 +28,6 @@ import type { DesiredState } from '../remote/repository/desired-state.ts';
  */
 const IGNORED_KEY =
   /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
-
-/**
- * Matches the keys that set how long an FE keeps its logs. A value that the user has set is compared, so that the new
- * container does not delete logs sooner.
- */
-const LOG_RETENTION_KEY = /_log_(delete_age|roll_num|roll_interval)$|^(profile_)?log_roll_size_mb$/;
 
 /**
  * The be.conf key of the folder to which queries spill. Its value is a path inside the container, so it is compared
@@ -95,10 +91,16 @@ function confDifferences(
   const compiled = parseCompiledConf(text, { ...home, ...Object.fromEntries(env) });
   const existing = parseHandWrittenConf(kind, container.conf_text, { ...home, ...container.env });
 
-  const isOwnRetention = (key: string): boolean => kind === 'fe' && LOG_RETENTION_KEY.test(key) && existing.has(key);
+  // A retention that the user has set is compared, so that the new container does not delete logs sooner.
+  const isOwnRetention = (key: string): boolean =>
+    kind === 'fe' && key !== 'sys_log_roll_mode' && LOG_RETENTION_KEY.test(key) && existing.has(key);
   const isIgnored = (key: string): boolean => (IGNORED_KEY.test(key) && !isOwnRetention(key)) || key === SPILL_KEY;
+  const isSameMemory = (key: string): boolean =>
+    key === 'mem_limit' &&
+    container.memory_limit_bytes !== undefined &&
+    memLimitOfContainer(existing.get(key) ?? STOCK_MEM_LIMIT, container.memory_limit_bytes) === compiled.get(key);
   const valueDifferences = [...new Set([...compiled.keys(), ...existing.keys()])]
-    .filter(key => !isIgnored(key))
+    .filter(key => !isIgnored(key) && !isSameMemory(key))
     .filter(key => !isEquivalentSetting(key, existing.get(key), compiled.get(key), { kind, ...context }))
     .filter(key => !(existing.has(key) && isSecretPlaceholder(compiled.get(key))))
     .map(key => `${kind}.conf: ${key} is ${maskedValue(key, existing)} instead of ${maskedValue(key, compiled)}`);
@@ -178,7 +180,7 @@ interface SettingContext {
 /** Defaults of the keys that the compiler writes into be.conf (config.h). */
 const BE_DEFAULTS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(bePortNames.map(name => [name, String(defaultPort(name))])),
-  mem_limit: '90%',
+  mem_limit: STOCK_MEM_LIMIT,
 };
 
 const RESTART_SETTINGS = new Map<string, string>(Object.entries(GRACEFUL_RESTART_CONF_DEFAULTS));

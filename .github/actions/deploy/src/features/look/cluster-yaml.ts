@@ -15,6 +15,7 @@ import type { InventoryByAddress, MachineInventory } from '../../remote/machine/
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { importedHostEntry } from './host-entry.ts';
+import { isPinnedImage } from './imported-zone.ts';
 import { hostsByRelease, membersByMachine } from './members-by-machine.ts';
 
 /** The SSH user and port of all machines. */
@@ -39,7 +40,7 @@ export function importRunningCluster(
   refuseUnsupportedCluster(cluster);
 
   const notes = new Set<string>();
-  const addNote = (text: string) => notes.add(`${capitalize(text)}.`);
+  const addNote = (text: string) => notes.add(`${capitalize(text).replace(/\.$/, '')}.`);
   const release = releaseOfLeader(cluster, addNote);
 
   const entries = membersByMachine(cluster).map(machine => {
@@ -207,8 +208,7 @@ function imagesOf(machines: InventoryByAddress, release: string, note: AddNote):
     if (others.length > 0) note(`the ${kind.toUpperCase()}s run several images: ${[image, ...others].join(', ')}`);
     if (image === undefined || image === `starrocks/${kind}-ubuntu:${release}`) return [];
 
-    const isPinned = /:\d+\.\d+\.\d+|@sha256:/.test(image);
-    if (!isPinned) {
+    if (!isPinnedImage(image)) {
       note(`the image ${image} names no exact release, and was left out`);
       return [];
     }

@@ -5,6 +5,7 @@ import type { HostYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { InventoryContainer } from '../../remote/machine/observation/inventory-types.ts';
 import { backendDiskPaths, type HostImportContext } from './import-context.ts';
+import { importedTimeZone } from './imported-zone.ts';
 import { DEFAULT_DEPLOY_DIR, importedBeSettings, importedCnSettings, importedFeSettings } from './node-entries.ts';
 
 /** Returns the `hosts` entry of cluster.yaml for a running machine, with everything that differs from the defaults. */
@@ -67,9 +68,17 @@ function ulimitsEntry({ inventory }: HostImportContext): Partial<HostYamlInput> 
   return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
 }
 
-function environmentEntry(kind: 'fe' | 'be', { inventory }: HostImportContext): Partial<HostYamlInput> {
-  const container = inventory?.nodes.find(node => node.kind === kind)?.container;
-  const ownVariables = Object.entries(container?.env ?? {}).filter(
+function environmentEntry(kind: 'fe' | 'be', source: HostImportContext): Partial<HostYamlInput> {
+  const { machine, inventory } = source;
+  const hasNodes =
+    kind === 'fe' ? machine.frontend !== null : machine.backends.length + machine.compute_nodes.length > 0;
+  // A compute node gets `be_env` too.
+  const node = [kind, ...(kind === 'be' ? ['cn'] : [])].flatMap(
+    wanted => inventory?.nodes.find(one => one.kind === wanted) ?? [],
+  )[0];
+
+  const zone = hasNodes ? importedTimeZone(kind, node, source) : undefined;
+  const ownVariables = Object.entries({ ...node?.container?.env, ...(zone !== undefined && { TZ: zone }) }).filter(
     ([name]) => !isReservedEnvName(name) && !isAppEnvVariable(name),
   );
   return ownVariables.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(ownVariables) };

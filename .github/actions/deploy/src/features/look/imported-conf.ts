@@ -1,11 +1,11 @@
 import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
+import { replacedDefaultsNote, stockLogRetention } from '#compiler/import/stock-values.ts';
 import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
-import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
 import { isEnvVariableName, secretProperties } from '#compiler/rules/secret-detection.ts';
 import { isStorageKey } from '#compiler/rules/storage-conf.ts';
 import { jvmOptionsInConf } from '../../diagnose/container-differences.ts';
-import { heapMib, parseCompiledConf } from '../../planner/world/settings/conf-values.ts';
+import { heapMib, javaOptionsOf, parseCompiledConf } from '../../planner/world/settings/conf-values.ts';
 import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { type HostImportContext, parseRunningNodeConf } from './import-context.ts';
@@ -40,7 +40,8 @@ export function importConf(
   node: NodeSettings,
   context: Pick<HostImportContext, 'release' | 'addNote'>,
 ): ConfEntries | null {
-  const { kind, settings, isDefault = () => false } = node;
+  const { kind, isDefault = () => false } = node;
+  const settings = { ...stockLogRetention(kind, context.release), ...node.settings };
   const compiled = compiledConf(kind, context.release);
 
   const changed = Object.entries(settings).filter(([name, value]) =>
@@ -56,11 +57,9 @@ export function importConf(
     if (advice !== null) context.addNote(`\`${name}\` of ${node.nodeText} was left out. ${advice}`);
   }
 
-  const replaced = replacedValues(node, context.release, Object.fromEntries(kept));
-  if (replaced.length > 0)
-    context.addNote(
-      `the compiled ${kind}.conf changes ${replaced.join(', ')}. To keep a value, write it under \`${kind}_conf\``,
-    );
+  const unchanged = Object.entries(settings).filter(line => !changed.some(([name]) => name === line[0]));
+  const replaced = replacedDefaultsNote(kind, context.release, Object.fromEntries([...unchanged, ...kept]));
+  if (replaced !== null) context.addNote(replaced);
 
   const entries = kept.map(([name, value]) => [name, typedValue(inNewHome(value, node))]);
   return entries.length === 0 ? null : Object.fromEntries(entries);
@@ -71,14 +70,6 @@ const inNewHome = (value: string, { starRocksHome }: NodeSettings): string =>
   starRocksHome !== undefined && value.startsWith(`${starRocksHome}/`)
     ? `\${STARROCKS_HOME}${value.slice(starRocksHome.length)}`
     : value;
-
-/** Returns `name old → new` for each value that the compiler chooses otherwise, and that cluster.yaml may set. */
-const replacedValues = ({ kind, settings }: NodeSettings, release: string, kept: SettingValues): string[] =>
-  [...compiledConf(kind, release)].flatMap(([name, ours]) => {
-    const theirs = settings[name] ?? settingDefault(kind, name, release) ?? 'default';
-    const isReplaced = theirs !== ours && !(name in kept) && whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined;
-    return isReplaced ? `${name} ${theirs} → ${ours}` : [];
-  });
 
 /** Lines whose meaning other keys of the imported file carry, or that mean nothing in a container of ours. */
 const CARRIED_ELSEWHERE =
@@ -156,10 +147,17 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
   );
   const options = [...new Set(candidates.flatMap(option => problemsByOption.get(option)?.replacements ?? [option]))];
 
+  // In both cases the heap is a share of the memory (start_fe.sh), and no file says how much that is.
+  const lacksHeap = javaOptionsOf(conf) !== '' && !written.some(isFeHeap);
+  const hasRelativeHeap =
+    kind === 'fe' && (lacksHeap || node.container?.env['FE_ENABLE_AUTO_JVM_XMX_DETECT'] === 'true');
+  const heapNote = `leave the heap to a share of the memory, and it becomes ${heapMib(conf)} MiB: write another as \`resources.fe_heap\``;
+
   return {
     heapMib: heapMib(conf),
     options: options.join(' '),
     omissionNotes: [
+      ...(hasRelativeHeap ? [heapNote] : []),
       ...(plain.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
       ...(spacedNames.length > 0 ? [`were left out, because they hold a space: ${spacedNames.join(' ')}`] : []),
       ...collectors.map(option => `had ${option}, and the compiler chooses G1`),

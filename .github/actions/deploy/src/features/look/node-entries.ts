@@ -1,4 +1,5 @@
 import { hostPort } from '#compiler/contract/address.ts';
+import { STOCK_FE_HEAP, STOCK_MEM_LIMIT } from '#compiler/import/stock-values.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { isFeDefault, isFeDefaultMachineDependent } from '#compiler/releases/known-settings.ts';
 import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
@@ -27,6 +28,7 @@ import {
   parseRunningNodeConf,
 } from './import-context.ts';
 import { importConf, importedJvmOptions } from './imported-conf.ts';
+import { importedMemLimit } from './imported-memory.ts';
 
 export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
 
@@ -43,19 +45,25 @@ export function importedFeSettings(source: HostImportContext): Partial<HostYamlI
   const settings = frontendSettings(source, node);
   const isDefault = (name: string, value: string): boolean =>
     isFeDefault(source.cluster.fe_setting_aliases[name] ?? name, value, source.release) === true;
-  const conf =
-    settings && importConf({ kind: 'fe', nodeText, settings, starRocksHome: node?.starRocksHome, isDefault }, source);
+  const conf = importConf(
+    { kind: 'fe', nodeText, settings: settings ?? {}, starRocksHome: node?.starRocksHome, isDefault },
+    source,
+  );
 
   const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
   for (const omission of jvm?.omissionNotes ?? []) addNote(`JVM options of ${nodeText} ${omission}`);
 
-  const defaultHeapBytes =
-    machine.backends.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE;
-  const hasOwnHeap = jvm !== null && jvm.heapMib !== defaultHeapBytes / 2 ** 20;
+  if (jvm === null)
+    addNote(`an FE whose heap is not known gets StarRocks' ${STOCK_FE_HEAP}: write another as \`resources.fe_heap\``);
+
+  const hasBackends = machine.backends.length + machine.compute_nodes.length > 0;
+  const defaultHeapBytes = hasBackends ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE;
+  const heapMib = jvm?.heapMib ?? DEFAULT_FE_HEAP_BYTES_WITHOUT_BE / 2 ** 20;
+  const hasOwnHeap = heapMib !== defaultHeapBytes / 2 ** 20;
   return {
     ...(machine.frontend.role === 'OBSERVER' ? { fe: 'observer' } : {}),
     ...(node === undefined ? {} : metadataEntry(node, nodeText, source)),
-    ...(hasOwnHeap ? { resources: { fe_heap: `${jvm.heapMib}M` } } : {}),
+    ...(hasOwnHeap ? { resources: { fe_heap: `${heapMib}M` } } : {}),
     ...(conf === null ? {} : { fe_conf: conf }),
     ...(jvm === null || jvm.options === '' ? {} : { fe_java_options: jvm.options }),
   };
@@ -177,12 +185,11 @@ function singleBackendSettings(
   machine: HostImportContext['machine'],
   deployDir: string,
 ): Partial<HostYamlInput> {
-  const defaultLimit = `${machine.frontend === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE}%`;
   const hasDefaultStorage = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
 
   const be = {
     ...(storage === undefined || hasDefaultStorage ? {} : { storage }),
-    ...(mem_limit === undefined || mem_limit === defaultLimit ? {} : { mem_limit }),
+    ...(mem_limit === undefined || isDefaultMemLimit(mem_limit, machine) ? {} : { mem_limit }),
     ...(cpuset === undefined ? {} : { cpuset }),
     ...(memory_nodes === undefined ? {} : { memory_nodes }),
   };
@@ -192,6 +199,14 @@ function singleBackendSettings(
     ...(be_conf === undefined ? {} : { be_conf }),
   };
 }
+
+/** Whether the compiler gives this limit to the machine's only BE or CN anyway. */
+const isDefaultMemLimit = (
+  limit: string,
+  { frontend, backends, compute_nodes }: HostImportContext['machine'],
+): boolean =>
+  backends.length + compute_nodes.length === 1 &&
+  limit === `${frontend === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE}%`;
 
 interface BackendFacts {
   readonly row: BackendRow;
@@ -231,12 +246,13 @@ function instanceEntry(backend: BackendFacts, source: HostImportContext): BeInst
 
   // The storage folders come from the BE's disks.
   const { storage_root_path: _, ...settings } = confFileSettings ?? nonDefaultSettings ?? {};
-  const conf =
-    nonDefaultSettings && importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+  const conf = importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+  const limit =
+    nonDefaultSettings && importedMemLimit(nonDefaultSettings['mem_limit'] ?? STOCK_MEM_LIMIT, node, source);
 
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
-    ...(nonDefaultSettings === null ? {} : { mem_limit: nonDefaultSettings['mem_limit'] ?? '90%' }),
+    ...(limit === null ? {} : { mem_limit: limit }),
     ...(node?.cpuset ? { cpuset: node.cpuset } : {}),
     ...(node?.memory_nodes ? { memory_nodes: node.memory_nodes } : {}),
     ...(Object.keys(ports).length === 0 ? {} : { ports }),
@@ -350,10 +366,18 @@ export function importedCnSettings(source: HostImportContext): Partial<HostYamlI
   const { mem_limit, storage_root_path: cache, ...settings } = Object.fromEntries(conf ?? []);
   if (cache !== undefined && !cache.startsWith(`${node?.starRocksHome}/`))
     addNote(`${nodeText} keeps its cache in ${cache}: write the folders on the machine as \`cn.cache\``);
-  const be_conf = conf && importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+  const be_conf = importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+
+  const isAlone = machine.backends.length === 0;
+  if (mem_limit === undefined && !isAlone)
+    addNote(
+      `${nodeText} shares its machine with a BE, so it gets less than StarRocks' \`mem_limit\` of ${STOCK_MEM_LIMIT}`,
+    );
+  const runningLimit = mem_limit ?? (isAlone ? STOCK_MEM_LIMIT : undefined);
+  const limit = runningLimit && importedMemLimit(runningLimit, node, source);
 
   const cn = {
-    ...(mem_limit === undefined ? {} : { mem_limit }),
+    ...(limit === undefined || isDefaultMemLimit(limit, machine) ? {} : { mem_limit: limit }),
     ...(portNames.length === 0 ? {} : { ports }),
     ...(be_conf === null ? {} : { be_conf }),
   };

@@ -71,3 +71,6 @@ export const parseFeSettingAliases = (rows: readonly SqlRow[]): SettingValues =>
 
 export const parseFeSettings = (rows: readonly SqlRow[]): SettingValues =>
   Object.fromEntries(rows.map(row => [row['Key'] ?? '', row['Value'] ?? '']));
+
+/** The zone of the FE's JVM. It is the default of `time_zone`, and the zone of tasks and of the expiry of partitions. */
+export const SELECT_SYSTEM_TIME_ZONE = 'SELECT @@system_time_zone';

@@ -34,6 +34,8 @@ export interface ClusterSurvey {
   readonly disks: Readonly<Record<string, KnownOrUnknown<readonly StorageDisk[]>>>;
   /** Every setting of each FE, by address. */
   readonly fe_settings: Readonly<Record<string, KnownOrUnknown<SettingValues>>>;
+  /** The time zone of the JVM of each FE that has told it, by address. */
+  readonly fe_time_zones?: Readonly<Record<string, string>>;
   /** The current name of each renamed FE setting, by the former name that conf files may still use. */
   readonly fe_setting_aliases: SettingValues;
   /** Global variables that differ from those of a new cluster. */

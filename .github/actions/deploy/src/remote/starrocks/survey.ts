@@ -33,6 +33,7 @@ import {
   parseFeSettings,
   parseStorageDisks,
   parseStorageVolume,
+  SELECT_SYSTEM_TIME_ZONE,
   SHOW_FE_SETTINGS,
   showBackendDisksStatement,
 } from './survey-statements.ts';
@@ -106,7 +107,7 @@ export async function surveyCluster(
       disks: await readDisks(reader, backends, limits),
       variables: await readChangedGlobals(reader),
       fe_setting_aliases: config.known ? parseFeSettingAliases(config.value) : {},
-      ...(await askEachFrontend({ frontends, compute_nodes }, feSettings, scope)),
+      ...(await askEachFrontend({ has_leader, frontends, compute_nodes }, feSettings, scope)),
       ...(has_leader && {
         stopped_loads: mapKnown(await reader.ask(LIST_ROUTINE_LOADS), rows => parseStoppedLoads(rows, Date.now())),
         stopped_views: mapKnown(await reader.ask(LIST_VIEW_REFRESHES), parseStoppedViews),
@@ -334,14 +335,18 @@ async function readDisks(
   return disksById;
 }
 
-/** Asks each FE for its settings and blacklists, which it keeps in its own memory and shows to its own clients only. */
+/** Asks each FE for its settings, time zone and blacklists, which it keeps in its own memory and shows to its own clients only. */
 async function askEachFrontend(
-  { frontends, compute_nodes }: Pick<Members, 'frontends' | 'compute_nodes'>,
+  { has_leader, frontends, compute_nodes }: Omit<Members, 'backends'>,
   settingsOfFirstFe: KnownOrUnknown<SettingValues>,
   { access, limits, deadlineMs }: SurveyScope,
-): Promise<Pick<ClusterSurvey, 'fe_settings' | 'blacklists_by_fe'>> {
+): Promise<Pick<ClusterSurvey, 'fe_settings' | 'fe_time_zones' | 'blacklists_by_fe'>> {
   const readFrontend = async ({ host, alive, query_port, version }: FrontendRow, index: number) => {
-    const unasked = (reason: string) => ({ settings: unknownWithReason(reason), blacklist: unknownWithReason(reason) });
+    const unasked = (reason: string) => ({
+      settings: unknownWithReason(reason),
+      blacklist: unknownWithReason(reason),
+      zone: undefined,
+    });
     const isFirstFe = host === access.host;
     if (!isFirstFe && (!alive || query_port < 1)) return unasked('it is not alive');
     if (!isFirstFe && index >= limits.maxFrontends)
@@ -352,8 +357,10 @@ async function askEachFrontend(
     const kinds = blacklistKindsOf(version).filter(kind => kind === 'be' || compute_nodes.length > 0);
     // An FE that has just failed to answer gets no second time limit.
     const blacklist = settings.known ? await reader.blacklistedIds(kinds) : settings;
+    // Without a leader, an FE would wait to forward the query.
+    const zone = settings.known && has_leader ? await reader.ask(SELECT_SYSTEM_TIME_ZONE) : undefined;
     reader.close();
-    return { settings, blacklist };
+    return { settings, blacklist, zone: zone?.known === true ? Object.values(zone.value[0] ?? {})[0] : undefined };
   };
   const answers = await Promise.all(
     frontends.map(async (row, index) => ({ row, ...(await readFrontend(row, index)) })),
@@ -366,6 +373,7 @@ async function askEachFrontend(
       ...(!isNamed && { [access.host]: settingsOfFirstFe }),
       ...Object.fromEntries(answers.map(({ row, settings }) => [row.host, settings])),
     },
+    fe_time_zones: Object.fromEntries(answers.flatMap(({ row, zone }) => (zone ? [[row.host, zone]] : []))),
     blacklists_by_fe: Object.fromEntries(
       answers.flatMap(({ row, blacklist }) => (row.alive ? [[row.host, blacklist]] : [])),
     ),

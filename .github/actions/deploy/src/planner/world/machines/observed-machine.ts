@@ -224,6 +224,8 @@ export interface HandMadeContainer {
   readonly image_env_names: readonly string[];
   /** The container's user, as `1000:1000` or a name; absent if it runs as the image's default user. */
   readonly user?: string;
+  /** Memory limit in bytes; absent if there is none. */
+  readonly memory_limit_bytes?: number;
   /** The container's CPU limit, as a number of CPUs; absent if it has none. */
   readonly cpu_limit?: number;
   /** The CPUs on which it runs; absent for all. */

@@ -289,14 +289,15 @@ function handMadeContainerOf(
 /** Docker has two forms of a CPU limit: billionths of a CPU, or microseconds of each period (0.1 s by default). */
 function limitsOf(
   config: DockerInspectOutput['HostConfig'] = {},
-): Pick<HandMadeContainer, 'cpu_limit' | 'cpuset' | 'memory_nodes' | 'ulimits_by_name'> {
-  const { NanoCpus = 0, CpuQuota = 0, CpuPeriod = 0, CpusetCpus = '', CpusetMems = '', Ulimits } = config;
+): Pick<HandMadeContainer, 'memory_limit_bytes' | 'cpu_limit' | 'cpuset' | 'memory_nodes' | 'ulimits_by_name'> {
+  const { Memory = 0, NanoCpus = 0, CpuQuota = 0, CpuPeriod = 0, CpusetCpus = '', CpusetMems = '', Ulimits } = config;
   const cpus = NanoCpus > 0 ? NanoCpus / 1e9 : CpuQuota / (CpuPeriod || 100_000);
   const limits = (Ulimits ?? []).flatMap(({ Name, Hard }) =>
     ['core', 'memlock', 'stack'].includes(Name) ? [[Name, Hard] as const] : [],
   );
 
   return {
+    ...(Memory > 0 && { memory_limit_bytes: Memory }),
     ...(cpus > 0 && { cpu_limit: cpus }),
     ...(CpusetCpus !== '' && { cpuset: CpusetCpus }),
     ...(CpusetMems !== '' && { memory_nodes: CpusetMems }),

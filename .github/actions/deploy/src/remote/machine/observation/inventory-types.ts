@@ -6,6 +6,8 @@ export interface MachineInventory {
   readonly probeFactsByName: Readonly<Record<string, string>>;
   /** Every FE, BE and CN that runs there. */
   readonly nodes: readonly RunningNode[];
+  /** Absent if the machine could not tell. */
+  readonly memory_bytes?: number;
   /** Whether the inventory ran as root. If not, it may have missed StarRocks processes. */
   readonly ranAsRoot: boolean;
 }
@@ -23,6 +25,8 @@ export interface RunningNode {
   /** Text of fe.conf, be.conf or cn.conf; null if it could not be read. */
   readonly confText: string | null;
   readonly env: Readonly<Record<string, string>>;
+  /** The zone that the process's /etc/localtime links to; absent if that is no link. */
+  readonly timeZone?: string;
   readonly limits: { readonly nofile: string; readonly nproc: string };
   /** The process's user and group ids, as `998:998`; '' if unknown. */
   readonly user: string;
@@ -42,6 +46,8 @@ export interface InventoryContainer {
   readonly mount_sources_by_target: Readonly<Record<string, string>>;
   /** The variables that were set for the container, without those from its image. */
   readonly env: Readonly<Record<string, string>>;
+  /** Absent if it has no limit. */
+  readonly memory_limit_bytes?: number;
   /** Entries of the container's /etc/hosts that `docker run --add-host` added. */
   readonly extra_hosts: readonly (readonly [name: string, address: string])[];
 }

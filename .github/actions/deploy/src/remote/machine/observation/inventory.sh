@@ -83,10 +83,11 @@ report_node() {
   variables_of "$1" | put_answer environ
 }
 
-# describe_process PID: prints who has started it, and its limits
+# describe_process PID: prints who has started it, its time zone and its limits
 describe_process() {
   printf 'cgroups %s\n' "$(tr '\n' ' ' 2>/dev/null <"/proc/$1/cgroup")"
   printf 'unit %s\n' "$(sed -n 's|.*/\([^/]*\.service\).*|\1|p' "/proc/$1/cgroup" 2>/dev/null | tail -n 1)"
+  readlink "/proc/$1/root/etc/localtime" 2>/dev/null | sed -n 's|.*/zoneinfo/\(posix/\)\{0,1\}|zone |p'
   awk '/^Uid:/ { uid = $2 } /^Gid:/ { print "user", uid ":" $2 }
     /^Cpus_allowed_list:/ { print "cpus", $2 } /^Mems_allowed_list:/ { print "mems", $2 }' "/proc/$1/status" 2>/dev/null
   # numactl binds the memory of one process, and Docker that of a container.
@@ -111,6 +112,7 @@ case $? in 124 | 143) printf '\ndocker-timed-out\n' && exit ;; esac
 images=$(variables_of_images "$inspected")
 echo starrocks-ha | put_answer begin
 id -u | put_answer user
+awk '/^MemTotal:/ { print $2 }' /proc/meminfo 2>/dev/null | put_answer memory
 printf '%s' "$inspected" | put_answer inspected
 printf '%s' "$images" | put_answer images
 report_nodes_in_containers "$inspected"

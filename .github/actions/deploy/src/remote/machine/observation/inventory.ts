@@ -129,6 +129,7 @@ export function parseInventory(address: string, stdout: string): MachineInventor
   return {
     probeFactsByName: parseProbeAnswer(machineQuestions(address), stdout.slice(0, start)).machineFacts,
     nodes,
+    ...(textOf('memory') !== '' && { memory_bytes: Number(textOf('memory')) * 1024 }),
     ranAsRoot: textOf('user') === '0',
   };
 }
@@ -162,6 +163,7 @@ function nodeOf(
     systemdUnit: value('unit'),
     confText: factsOfNode.find(({ name }) => name === 'conf')?.text ?? null,
     env: parseEnvLines(environ.split('\n')),
+    ...(value('zone') !== '' && { timeZone: value('zone') }),
     limits: { nofile: value('nofile'), nproc: value('nproc') },
     user: value('user'),
     cpuset: value('cpus') === value('all_cpus') ? '' : value('cpus'),
@@ -186,7 +188,11 @@ interface DockerInspectOutput {
   readonly Image: string;
   readonly Name?: string;
   readonly Config: { readonly Image: string; readonly Env?: readonly string[] | null };
-  readonly HostConfig?: { readonly NetworkMode?: string; readonly ExtraHosts?: readonly string[] | null };
+  readonly HostConfig?: {
+    readonly Memory?: number;
+    readonly NetworkMode?: string;
+    readonly ExtraHosts?: readonly string[] | null;
+  };
   readonly Mounts?: readonly { readonly Source: string; readonly Destination: string }[];
 }
 
@@ -208,6 +214,7 @@ function containerOf(
     network: HostConfig?.NetworkMode ?? '?',
     mount_sources_by_target: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
     env: parseEnvLines((Config.Env ?? []).filter(entry => !imageEnv?.has(entry))),
+    ...(HostConfig?.Memory ? { memory_limit_bytes: HostConfig.Memory } : {}),
     extra_hosts: (HostConfig?.ExtraHosts ?? []).flatMap(entry => {
       const [, host, address] = /^([^:=]+)[:=]\[?(.+?)\]?$/.exec(entry) ?? [];
       return host === undefined || address === undefined ? [] : [[host, address] as const];
