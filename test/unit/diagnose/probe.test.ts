@@ -295,6 +295,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
       folder_entries: './',
       own_addresses: expect.anything(),
       reverse_lookup: 'hangs',
+      routes_beside_docker: expect.any(String),
       known_names: '',
       copied_names: '',
       hosts_template: expect.any(String),

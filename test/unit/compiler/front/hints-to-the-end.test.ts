@@ -262,9 +262,9 @@ const namedIn = (hint: string): string[] => [...hint.matchAll(/`([^`]+)`/g)].map
 const hintOf = (code: string, text: string, previous: unknown): string =>
   read(text, previous).diagnostics.find(one => one.code === code)?.hint ?? '';
 
-it.each(CASES)(
-  'a person who follows a hint of %s gets a file that compiles (%#)',
-  (code, mistake, follow, previous = undefined) => {
+it.each(CASES.map(([code, mistake, follow, previous]) => ({ code, mistake, follow, previous })))(
+  'a person who follows a hint of $code gets a file that compiles (%#)',
+  ({ code, mistake, follow, previous }) => {
     const hint = hintOf(code, mistake, previous);
     expect(namedIn(hint), `the hint for\n${mistake}`).not.toEqual([]);
 
