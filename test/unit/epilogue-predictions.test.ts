@@ -44,6 +44,9 @@ it.each([
 
 it.each<[prediction: string, queries: string[], loads: string[], holds: boolean]>([
   ['nothing stops', [], [], true],
+  ['new partitions fail', [], ['a.b'], false],
+  ['about 60 s without a leader, and new partitions fail', [], [], true],
+  ['some new partitions may fail', [], [], true],
   ['nothing stops', ['a.b'], [], false],
   ['nothing stops', [], ['a.b'], false],
   ['2 to 3 s without a leader', [], ['a.b'], false],

@@ -145,7 +145,9 @@ describeUnless(hasTools && hasBrowser() ? null : 'act or chromium is missing', '
     const summary = (await form({ verb: 'start', hosts: address, 'dry-run': 'false' })).summaries.at(-1) ?? '';
 
     pages.set('start of a hung BE', summary);
-    expect(firstLine(summary)).toMatch(/^## ⚠️ .* takes reads and writes, but the BE on .* is down\./);
+    expect(firstLine(summary)).toMatch(
+      /^## ⚠️ .* takes reads and writes, but (no new partitions: )?the BE on .* is down\./,
+    );
     expect(summary).toContain('Nothing was changed.');
     expect(inputsNamedBy(summary)).toEqual({
       verb: 'restart',
