@@ -6,6 +6,7 @@ import {
   checkDeployRights,
   createDeployUser,
   createUserStatements,
+  readMissingBackupRoles,
 } from '#deploy/remote/starrocks/settings/deploy-user.ts';
 import { countWrittenRows, sendWriteCheckStatement } from '#deploy/remote/starrocks/write-check-tables.ts';
 import { alter } from '../../../../stand-in/fe/alter.ts';
@@ -47,7 +48,8 @@ class Rights {
       authorize(this.#state, user, statement);
       if (statement.kind === 'select') {
         const roles = activeRoles(this.#state.users[user]);
-        return statement.columns.map(column => ({ [column]: roles.some(role => column.includes(role)) ? '1' : '0' }));
+        const answerTo = (column: string) => (roles.some(role => column.includes(role)) ? '1' : '0');
+        return [Object.fromEntries(statement.columns.map(column => [column, answerTo(column)]))];
       }
       if (statement.kind === 'showBlacklist') return [];
       if (statement.kind === 'countRows') return [{ found: countedRows(this.#state, statement).rows[0]?.[0] ?? '' }];
@@ -102,6 +104,27 @@ describe('the StarRocks user for deploys', () => {
     await expect(sql.query('SELECT COUNT(DISTINCT id) AS found FROM shop.orders WHERE id <= 1')).rejects.toThrow(
       'Access denied',
     );
+  });
+});
+
+describe('the roles for backups', () => {
+  const missingAfter = async (statements: readonly string[], user = USER) =>
+    readMissingBackupRoles((await created(statements)).as(user));
+
+  it('come with a user who is created for a cluster with backups, and with no other', async () => {
+    const newUser = { user: USER, identifiedClause: "BY 'x'", isSharedData: false };
+    expect(await missingAfter(createUserStatements({ ...newUser, makesBackups: true }))).toEqual([]);
+    expect(await missingAfter(createUserStatements(newUser))).toEqual(['db_admin', 'user_admin']);
+  });
+
+  it('count only if they are active', async () => {
+    const granted = [...STATEMENTS, `GRANT db_admin TO '${USER}'`];
+    expect(await missingAfter(granted)).toEqual(['db_admin', 'user_admin']);
+    expect(await missingAfter([...granted, `SET DEFAULT ROLE ALL TO '${USER}'`])).toEqual(['user_admin']);
+  });
+
+  it('are not asked of a user with the role root', async () => {
+    expect(await missingAfter([], 'root')).toEqual([]);
   });
 });
 

@@ -1,4 +1,6 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { DeployError } from '../../base/error.ts';
+import { canCopyTablesWithout, describeMissingBackupRoles } from '../../planner/world/by-sql/backup-roles.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -59,6 +61,8 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
   await access.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
 
+  checkRolesOfUser(run);
+
   // This comes before the bucket, whose outage may be the reason why the last backup was killed.
   await access.resumePausedLoads(outcome => reportLoads(run, outcome));
 
@@ -86,6 +90,17 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
 
   const newHeadline = await backUpAgain(run, jobContext);
   return { headline: newHeadline || headline };
+}
+
+/** @throws DeployError E_SQL_PRIVILEGE, also in a dry run, if the deploy user could not copy all tables */
+function checkRolesOfUser({ options, access, notes }: BackupOrRestoreRun): void {
+  const { user } = options.desired.cluster;
+  const { missingRoles } = access.cluster;
+  if (user === undefined || missingRoles === undefined) return;
+
+  const { message, hint } = describeMissingBackupRoles(user, missingRoles);
+  if (!canCopyTablesWithout(missingRoles)) throw new DeployError({ code: 'E_SQL_PRIVILEGE', message, hint });
+  notes.push(`${message} ${hint}`);
 }
 
 /** Ends a dry run: reports what a backup would do. */

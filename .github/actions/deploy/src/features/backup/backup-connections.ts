@@ -37,6 +37,8 @@ interface ObservedCluster {
   readonly freeBytes: number;
   /** The number of replicas for a table whose own is not known. StarRocks would ask for three, even of one BE. */
   readonly defaultReplicaCount: number;
+  /** The roles that backups need and the deploy user lacks; absent if there are none. */
+  readonly missingRoles?: ClusterStatusRows['missing_backup_roles'];
 }
 
 /** All that a backup or a restore can see and change. */
@@ -173,6 +175,7 @@ export class BackupConnections {
       liveBackendCount: storingBackends.length,
       freeBytes: Math.min(...freeBytesOfEach),
       defaultReplicaCount: Math.max(1, Math.min(default_replication_num, storingBackends.length)),
+      missingRoles: this.#statusRows?.missing_backup_roles,
     };
   }
 

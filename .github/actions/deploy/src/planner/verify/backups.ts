@@ -1,5 +1,7 @@
-import { type BackupSettings, backupOverdueSeconds } from '#compiler/contract/cluster-json.ts';
+import { type BackupSettings, backupOverdueSeconds, type ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { describeMissingBackupRoles } from '../world/by-sql/backup-roles.ts';
+import type { ClusterStatusRows } from '../world/nodes/status-rows.ts';
 import type { Deviation } from './deviation.ts';
 import { roughDuration } from './time-span.ts';
 
@@ -125,4 +127,23 @@ export const unreadableBucketDeviation = (
 
 /** Whether the deviation is about backups. The cluster itself is then as declared, but a person has to act. */
 export const isBackupDeviation = ({ kind }: Deviation): boolean =>
-  kind === 'no-new-backup' || kind === 'no-proven-backup';
+  kind === 'no-new-backup' || kind === 'no-proven-backup' || kind === 'backup-roles-missing';
+
+/** A run has only the deploy user's password once that user exists, so a person has to grant these roles. */
+export function backupRoleDeviations(
+  { user }: ClusterJson,
+  { missing_backup_roles: missing }: ClusterStatusRows,
+): Deviation[] {
+  if (user === undefined || missing === undefined) return [];
+
+  return [
+    {
+      kind: 'backup-roles-missing',
+      severity: 'warning',
+      node: null,
+      expected: `${user} with the roles for backups`,
+      found: `${user} without ${missing.join(', ')}`,
+      ...describeMissingBackupRoles(user, missing),
+    },
+  ];
+}

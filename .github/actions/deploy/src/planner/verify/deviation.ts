@@ -32,6 +32,7 @@ export type DeviationKind =
   | SqlConfigDeviation['kind']
   | 'password-undecided'
   | 'ports-undecided'
+  | 'backup-roles-missing'
   | 'no-new-backup'
   | 'no-proven-backup';
 

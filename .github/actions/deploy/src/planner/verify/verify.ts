@@ -38,6 +38,7 @@ import {
   type World,
 } from '../world/world.ts';
 import { overwrittenFileDeviations } from './adopted-deviations.ts';
+import { backupRoleDeviations } from './backups.ts';
 import type { Deviation } from './deviation.ts';
 import { drainDeviation } from './drains.ts';
 import { healthDeviations } from './health-deviations.ts';
@@ -118,6 +119,7 @@ function deviationsWithRows(
     ...clusterWideDeviations(view, rows),
     ...undecidedPasswordDeviations(desired, rows),
     ...undecidedPortDeviations(view),
+    ...backupRoleDeviations(desired, rows),
     ...heldBalanceDeviations(desired, world),
     ...blacklistDeviations(view),
     ...clusterIdDeviations(ownCluster, world, rows),

@@ -32,7 +32,7 @@ import {
   isErrorOfStarRocks,
   SqlFailure,
 } from './session/sql-failure.ts';
-import { checkDeployRights } from './settings/deploy-user.ts';
+import { checkDeployRights, readMissingBackupRoles } from './settings/deploy-user.ts';
 import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './settings/metadata-statements.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 
@@ -45,7 +45,11 @@ export interface MachineRoute {
   readonly forward: (host: string, port: number) => Promise<Duplex>;
 }
 
-export interface NodeQueryOptions extends SqlAccount, SessionSettings, VolumeAndVariablesToRead {
+export interface NodeQueryOptions
+  extends SqlAccount,
+    SessionSettings,
+    VolumeAndVariablesToRead,
+    Pick<FeConnectionSettings, 'makesBackups'> {
   /** Time limit for all requests to one node together, in milliseconds. */
   readonly timeoutMs: number;
   /** Whether `observeCluster` tries root without a password, although the deploy user has logged in. */
@@ -194,7 +198,7 @@ function answerWithError({ kind: fault, message }: SqlFailure): NodeAnswer {
  * the task as a whole.
  */
 export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): FeConnectionSettings {
-  const { query_port, user, password, timeoutMs, session, volume } = options;
+  const { query_port, user, password, timeoutMs, session, volume, makesBackups } = options;
   const unreachable = (why: string) =>
     new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${why}.`);
   const connect = () =>
@@ -206,7 +210,7 @@ export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQue
       throw error instanceof DeployError ? error : unreachable(errorMessageWithoutPeriod(error));
     });
 
-  return { connect, user, password, timeoutMs, session, volume };
+  return { connect, user, password, timeoutMs, session, volume, makesBackups };
 }
 
 /** Runs `work` in a session of one FE. @throws also if the FE does not answer everything within the limit */
@@ -298,6 +302,7 @@ async function readClusterRows(
   const { sql, deploy_user_missing } = session;
   const isDeployUser = options.user !== ROOT_USER && !deploy_user_missing;
   if (isDeployUser) await checkDeployRights(sql, options.user);
+  const missing_backup_roles = isDeployUser && options.makesBackups ? await readMissingBackupRoles(sql) : [];
 
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
@@ -328,6 +333,7 @@ async function readClusterRows(
     root_lacks_password,
     ...(session.root_has_bootstrap_password && { root_has_bootstrap_password: true }),
     deploy_user_missing,
+    ...(missing_backup_roles.length > 0 && { missing_backup_roles }),
     ...(await readVolumeAndGlobalVariables(session, options)),
   };
 }

@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { needsBackupRoles } from '../../planner/world/by-sql/backup-roles.ts';
 import type { MachineRoute } from './cluster-state.ts';
 import { ClusterAccess, type ClusterRoutes } from './live/cluster-access.ts';
 import { LiveLoads } from './live/loads.ts';
@@ -24,7 +25,14 @@ export class LiveCluster {
 
   constructor(desired: ClusterJson, routes: ClusterRoutes, account: SqlAccount, volume: VolumeSettings | undefined) {
     const { http_port, query_port } = desired.fe_ports;
-    const options = { ...account, http_port, query_port, timeoutMs: desired.timeouts.query * 1000, volume };
+    const options = {
+      ...account,
+      http_port,
+      query_port,
+      timeoutMs: desired.timeouts.query * 1000,
+      volume,
+      makesBackups: needsBackupRoles(desired),
+    };
     this.#access = new ClusterAccess(desired, routes, options);
 
     this.loads = new LiveLoads(this.#access);

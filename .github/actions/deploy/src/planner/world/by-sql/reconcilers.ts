@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { endpointPropertyOf, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { updateBackendRow, updateClusterRows } from '../build-world.ts';
@@ -12,6 +12,7 @@ import { releaseAt } from '../releases/running-release.ts';
 import { confValueEqualsReportedValue } from '../settings/conf-values.ts';
 import { isHeldByOutdatedKeys } from '../settings/outdated-secrets.ts';
 import { type World, wantedLocationLabel } from '../world.ts';
+import { BACKUP_ROLES, needsBackupRoles } from './backup-roles.ts';
 import type { SqlConfigDeviation, SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 import { isRootPasswordUndecided } from './root-password.ts';
 import { liveSettingsReconciler } from './settings.ts';
@@ -72,7 +73,8 @@ const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }>
   differences({ rows, desired }) {
     if (rows?.deploy_user_missing !== true) return [];
 
-    const reason = `${desired.user} does not exist yet, and gets root's password`;
+    const roles = needsBackupRoles(desired) ? `, and for backups the roles ${joinWithAnd(BACKUP_ROLES)}` : '';
+    const reason = `${desired.user} does not exist yet, and gets root's password${roles}`;
     return [{ waveTitle: deployUserReconciler.stepTitle, nodeOrHost: null, reason, statement: { kind: 'createUser' } }];
   },
   worldAfter: world => updateClusterRows(world, () => ({ deploy_user_missing: false })),

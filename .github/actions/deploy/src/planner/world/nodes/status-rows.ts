@@ -1,4 +1,5 @@
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import type { BackupRole } from '../by-sql/backup-roles.ts';
 import type { DrainFacts } from '../replicas/drain-facts.ts';
 
 /** The leader's SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with related facts. */
@@ -29,6 +30,8 @@ export interface ClusterStatusRows {
   readonly root_clients?: readonly string[];
   /** StarRocks denies access to the user of cluster.yaml, and the run has logged in as root. */
   readonly deploy_user_missing?: boolean;
+  /** The roles that backups need and the deploy user lacks; absent if there are none. */
+  readonly missing_backup_roles?: readonly BackupRole[];
   /**
    * The cluster's storage volume; null if it has none yet. Absent if cluster.yaml declares none, or if the read failed.
    */

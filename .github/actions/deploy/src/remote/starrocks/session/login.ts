@@ -29,6 +29,8 @@ export interface FeConnectionSettings extends SqlAccount, SessionSettings {
   readonly connect: () => Promise<Duplex>;
   /** Needed only to read or write the storage volume. */
   readonly volume?: VolumeSettings | undefined;
+  /** Whether the deploy user needs the roles for backups. */
+  readonly makesBackups?: boolean | undefined;
   /** Called when the FE has accepted the login, before the session gets its variables. */
   readonly onAuthenticated?: () => void;
 }

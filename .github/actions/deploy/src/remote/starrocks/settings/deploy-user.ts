@@ -1,5 +1,6 @@
 import { DeployError } from '../../../base/error.ts';
 import { passwordHash } from '../../../base/safe-text/password-hash.ts';
+import { BACKUP_ROLES, type BackupRole } from '../../../planner/world/by-sql/backup-roles.ts';
 import { LEADER_PROBE_SQL } from '../probe-statements.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { sessionHasRole } from '../session/rows.ts';
@@ -19,13 +20,15 @@ interface NewUser {
   readonly identifiedClause: string;
   /** Whether the cluster keeps its data on object storage. */
   readonly isSharedData: boolean;
+  /** Whether the user also gets the roles for backups. */
+  readonly makesBackups?: boolean | undefined;
 }
 
 /**
- * Returns the statements with which root creates a user that has only the privileges that a deploy needs. CREATE USER
+ * Returns the statements with which root creates a user that has only the privileges that its runs need. CREATE USER
  * comes last, so that a run that was killed halfway can safely send all of them again.
  */
-export const createUserStatements = ({ user, identifiedClause, isSharedData }: NewUser): string[] => [
+export const createUserStatements = ({ user, identifiedClause, isSharedData, makesBackups }: NewUser): string[] => [
   `CREATE ROLE IF NOT EXISTS ${ROLE}`,
   `GRANT OPERATE ON SYSTEM TO ROLE ${ROLE}`,
   `GRANT BLACKLIST ON SYSTEM TO ROLE ${ROLE}`,
@@ -35,7 +38,7 @@ export const createUserStatements = ({ user, identifiedClause, isSharedData }: N
   `CREATE DATABASE IF NOT EXISTS ${WRITE_CHECK_DATABASE}`,
   `GRANT CREATE TABLE ON DATABASE ${WRITE_CHECK_DATABASE} TO ROLE ${ROLE}`,
   `GRANT SELECT, INSERT, DROP ON ALL TABLES IN DATABASE ${WRITE_CHECK_DATABASE} TO ROLE ${ROLE}`,
-  `CREATE USER '${user}' IDENTIFIED ${identifiedClause} DEFAULT ROLE cluster_admin, ${ROLE}`,
+  `CREATE USER '${user}' IDENTIFIED ${identifiedClause} DEFAULT ROLE ${['cluster_admin', ROLE, ...(makesBackups ? BACKUP_ROLES : [])].join(', ')}`,
 ];
 
 /**
@@ -69,6 +72,15 @@ export async function checkDeployRights(sql: SqlConnection, user: string): Promi
   const roles = await sql.query("SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')");
   if (sessionHasRole(roles)) return;
   throw new SqlFailure('no-privilege', `The StarRocks user ${user} may not add or remove nodes.`, user);
+}
+
+/** Returns the roles for backups that the session lacks. A role that is granted but not active is missing too. */
+export async function readMissingBackupRoles(sql: SqlConnection): Promise<BackupRole[]> {
+  const columnOf = (role: string): string => `is_role_in_session('${role}')`;
+  const [row] = await sql.query(`SELECT ${['root', ...BACKUP_ROLES].map(columnOf).join(', ')}`);
+
+  const hasRole = (role: string): boolean => row?.[columnOf(role)] === '1';
+  return hasRole('root') ? [] : BACKUP_ROLES.filter(role => !hasRole(role));
 }
 
 const otherPasswordError = (user: string) =>

@@ -41,8 +41,8 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
   },
   createUser: {
     isDone: ({ deploy_user_missing }) => !deploy_user_missing,
-    send: async (sql, { user, password, volume }) =>
-      password && createDeployUser(sql, { user, password, isSharedData: volume !== undefined }),
+    send: async (sql, { user, password, volume, makesBackups }) =>
+      password && createDeployUser(sql, { user, password, isSharedData: volume !== undefined, makesBackups }),
   },
   setVolume: {
     read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readStorageVolume(sql, volume) }),
