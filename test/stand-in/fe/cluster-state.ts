@@ -14,6 +14,8 @@ import type { WrittenTable } from './written-tables.ts';
 export interface ClusterState {
   /** All FEs have the same. */
   readonly run_mode: RunMode;
+  /** The first FE had `enable_table_name_case_insensitive`. */
+  readonly ignores_table_case?: true;
   readonly frontends: readonly Frontend[];
   readonly backends: readonly Backend[];
   readonly users: Readonly<Record<string, User>>;

@@ -8,7 +8,7 @@ import { addressOf, nameOf } from '../process/host-names.ts';
 import { type Output, openAuditLog, openFeLog } from '../process/log.ts';
 import { addressIn, boundAddresses, ownAddress } from '../process/own-address.ts';
 import { sleep } from '../process/pace.ts';
-import { buildName, readRelease } from '../process/release.ts';
+import { buildName, isAtLeast, readRelease } from '../process/release.ts';
 import { imageFolders, readsMetadataOf } from '../releases.ts';
 import { keepCheckpoints } from './checkpoint.ts';
 import { emptyState, foundedBy, withRootHash } from './cluster-state.ts';
@@ -167,6 +167,20 @@ function refuseOtherHost(me: Identity, { state }: Replication): void {
   if (row !== undefined && row.host !== me.host) exit('current node is not added to the cluster, will exit');
 }
 
+const CASE_SETTING = 'enable_table_name_case_insensitive';
+
+const ignoresTableCase = (conf: ReadonlyMap<string, string>): boolean =>
+  isAtLeast(release, '4.0.0') && conf.get(CASE_SETTING)?.toLowerCase() === 'true';
+
+/** GlobalStateMgr.checkCaseInsensitive: only a leader compares. */
+function refuseOtherTableCase(conf: ReadonlyMap<string, string>, { isLeader, state }: Replication): void {
+  const [expected, actual] = [state?.ignores_table_case === true, ignoresTableCase(conf)];
+  if (!isLeader || expected === actual) return;
+  exit(
+    `The configuration of '${CASE_SETTING}' does not support modification, the expected value is ${expected}, but the actual value is ${actual}`,
+  );
+}
+
 async function main(): Promise<void> {
   const conf = readFeConf();
   // The key in fe.conf overrides the option that start_fe.sh passes as its default.
@@ -190,7 +204,7 @@ async function main(): Promise<void> {
   const edit_log_port = config.port('edit_log_port');
   const me: Identity = { ...identity.role, host, edit_log_port, cluster_id: identity.version.cluster_id };
   const addresses = boundAddresses(address);
-  const replication = await join(me, identity, { metadata, config, addresses });
+  const replication = await join(me, identity, { metadata, config, addresses }, conf);
   metadata.writeRole(identity.role, hostType);
   refuseOtherHost(me, replication);
   const audit = openAuditLog(`${home}/log/fe.audit.log`, output);
@@ -203,6 +217,7 @@ async function join(
   me: Identity,
   { start, helper }: StartIdentity,
   { metadata, config, addresses }: Pick<FrontendProcess, 'metadata' | 'config' | 'addresses'>,
+  conf: ReadonlyMap<string, string>,
 ): Promise<Replication> {
   const got = `Got role: ${me.role}, node name: ${me.name} and run_mode: ${config.run_mode}`;
   log('INFO', got, 'NodeMgr.getClusterIdAndRoleOnStartup():514');
@@ -210,7 +225,8 @@ async function join(
   const journal = new Journal(metadata.bdb);
   if (start === 'founds') {
     const founded = foundedBy(me.name, me.host, me.edit_log_port, config.run_mode);
-    const state = withRootHash(founded, metadata.rootHashOfFirstImage() ?? '');
+    const fixed = ignoresTableCase(conf) ? { ignores_table_case: true as const } : {};
+    const state = withRootHash({ ...founded, ...fixed }, metadata.rootHashOfFirstImage() ?? '');
     journal.append({ term: 0, index: 1, state, release });
   }
   if (config.isOn('bdbje_reset_election_group') && journal.entry !== null) {
@@ -221,6 +237,7 @@ async function join(
 
   const replication = new Replication({ me, journal, helper: start === 'joins' ? helper : null, release, log, exit });
   replay(metadata, journal, replication, config);
+  replication.onChange(() => refuseOtherTableCase(conf, replication));
   await replication
     .start(addresses)
     .catch(() => exit(`edit_log_port ${me.edit_log_port} is already in use. will exit.`));

@@ -27,7 +27,7 @@ plan:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
     E_CANNOT_LEAD:
-      means: "An FE has or would get a [fixed setting](settings.md#fixed-settings) that differs from the cluster's, and would exit when it is elected."
+      means: "An FE has or would get a [fixed setting](settings.md#fixed-settings) that differs from the cluster's, or another definition with which it exits when it is elected."
       do: "Put the old value back, and deploy."
     E_CANNOT_START:
       means: "A node would fail at its next start, so the run does not start or restart it."

@@ -14,6 +14,7 @@ import { addressRangeText } from '../report/addresses.ts';
 import { type SimulatedClients, startSimulatedClients } from './clients/simulate-clients.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
+import { FrontendFallback } from './frontend-fallback.ts';
 import type { ClusterMachines } from './machines/cluster-machines.ts';
 import type { OpenRunRecorder } from './records/open-run-recorder.ts';
 import { recordCommit, recordingCommitFirst } from './records/record-commit.ts';
@@ -62,6 +63,8 @@ export async function applyPlan(
 
   const { fleet, prepareBeforeSteps } = startSimulatedClients(options, machines, clients, repairedWorld);
   const jobWaiter = jobWaiterOfRun(options, machines);
+  const recordFallback = (digests: readonly string[]) => recorder.recordFallback(digests);
+  const fallback = new FrontendFallback(fleet, { onProgress, signal, recordFallback });
   const rollout = new RolloutCounter(waves.flatMap(wave => wave.steps));
   // The position has a line of its own, which stays while the steps and waits of a node come and go.
   const showPosition = (activity: string) => onProgress({ host: 'rollout', service: null, activity });
@@ -69,14 +72,15 @@ export async function applyPlan(
     const position = rollout.begin(steps);
     if (position !== null) showPosition(position);
     recorder.announce(steps, view.world);
+    fallback.announce(steps, view);
     return (await jobWaiter.waitBeforeSteps(steps, view)) || (await prepareBeforeSteps(steps));
   };
 
   const isDeploy = request.intent === 'converge';
   const planned = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
   const record = () => recordCommit(options, machines, world, { waves });
-  const recordingFleet = isDeploy ? recordingCommitFirst(fleet, record, planned) : fleet;
-  const result = await converge(cluster, recorder.recordingWaves(recordingFleet), repairedWorld, request, {
+  const recordingFleet = isDeploy ? recordingCommitFirst(fallback.keepingDefinitions(fleet), record, planned) : fleet;
+  const converged = await converge(cluster, recorder.recordingWaves(recordingFleet), repairedWorld, request, {
     approved: approval,
     onProgress,
     signal,
@@ -84,6 +88,7 @@ export async function applyPlan(
     currentRequest: requestAtEachWave(options),
     tabletDetails,
   });
+  const result = isDeploy ? await fallback.afterDeploy(converged) : converged;
 
   const notes = [
     ...jobWaiter.notes,

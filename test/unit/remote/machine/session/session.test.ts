@@ -484,6 +484,70 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       ]);
     });
 
+    describe('the fallback of an FE', () => {
+      const [LED, OTHER] = [sha256('led'), sha256('other')];
+      const CONF = 'conf/fe/fe.conf';
+      const SECRETS = 'state/fe/secrets';
+
+      async function running() {
+        const one = machine(shell);
+        const opened = await locked(one);
+        await opened.run(stage);
+        const put = (path: string, text: string) => {
+          mkdirSync(dirname(join(one.deploy, path)), { recursive: true });
+          writeFileSync(join(one.deploy, path), text);
+        };
+        put('docker-compose.yml', `source: ./${SECRETS}\n`);
+        put(SECRETS, 'SECRET_A=replaced\n');
+
+        /** Replaces a container that has this digest and this conf, by one that needs no secrets. */
+        const redefine = async (digest: string, conf: string, leader_digest?: string) => {
+          put(CONF, conf);
+          one.container('starrocks-fe', digest);
+          one.set('next', FE_DIGEST);
+          await opened.run({ ...activate('starrocks-fe', digest), ...(leader_digest && { leader_digest }) });
+          rmSync(join(one.deploy, SECRETS), { force: true });
+        };
+        const fallBack = async (leader_digest: string, through = opened) => {
+          one.set('next', LED);
+          await through.run({ kind: 'fallBack', host: at, service: 'starrocks-fe', leader_digest });
+          return [one.said('box/starrocks-fe/digest')?.trim(), one.read(CONF)];
+        };
+        return { one, opened, redefine, fallBack };
+      }
+      const UNTOUCHED = [FE_DIGEST, 'http_port = 8030\n'];
+
+      it('gets the files and secrets from before the first change under that leader', async () => {
+        const { one, redefine, fallBack } = await running();
+        await redefine(LED, 'has led', LED);
+        await redefine(OTHER, 'has never led', LED);
+        expect(one.tree().filter(path => one.read(path)?.includes('SECRET_A'))).toEqual([]);
+
+        expect(await fallBack(LED)).toEqual([LED, 'has led']);
+        expect(one.read(SECRETS)).toBe('SECRET_A=replaced\n');
+      });
+
+      it('ignores a copy that was made under another leader', async () => {
+        const { redefine, fallBack } = await running();
+        await redefine(LED, 'has led', LED);
+        expect(await fallBack(OTHER)).toEqual(UNTOUCHED);
+      });
+
+      it('does not return across a change that an FE cannot take back', async () => {
+        const { redefine, fallBack } = await running();
+        await redefine(LED, 'has led', LED);
+        await redefine(OTHER, 'of the earlier release');
+        expect(await fallBack(LED)).toEqual(UNTOUCHED);
+      });
+
+      it('does not return to a definition whose secrets an earlier run has deleted', async () => {
+        const { one, opened, redefine, fallBack } = await running();
+        await redefine(LED, 'has led', LED);
+        await opened.close();
+        expect(await fallBack(LED, await locked(one))).toEqual(UNTOUCHED);
+      });
+    });
+
     it('creates a lost container from the files in place, starts none, and replaces none', async () => {
       const m = machine(shell);
       const be = m.host.be.map(one => ({ ...one, memory_nodes: '1' }));

@@ -132,6 +132,11 @@ export class RunTracker {
     return this.#update({}, now);
   }
 
+  /** Says that the run has taken these FE definitions back. */
+  fallBack(digests_unable_to_lead: readonly string[], now: string): OpenRuns {
+    return this.#update({ digests_unable_to_lead }, now);
+  }
+
   end({ isComplete, faults }: RunEnding, now: string): OpenRuns {
     if (!isComplete)
       return this.#own.has_changed_cluster ? this.#update({ has_ended: true }, now) : this.#list(this.#earlier);

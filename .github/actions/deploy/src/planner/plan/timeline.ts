@@ -31,6 +31,7 @@ const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   start: 16,
   set: 1,
   restart: 16,
+  fallback: 16,
   readmit: 0,
   copy: 1,
   move: 30,

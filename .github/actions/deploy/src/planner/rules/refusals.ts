@@ -62,6 +62,7 @@ import { unfinishedRecoveryProblems } from './recovery/recover-refusals.ts';
 import { imageProblems } from './releases/image-refusals.ts';
 import { versionProblems } from './releases/release-refusals.ts';
 import { unableToLeadProblems } from './settings/able-to-lead.ts';
+import { failedDefinitionProblems } from './settings/fallback.ts';
 import { skippedEntriesProblems } from './settings/skipped-entries.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
@@ -418,6 +419,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     unadmittedMachineProblems,
     releaseProblems,
     skippedEntriesProblems,
+    failedDefinitionProblems,
     storageMismatchProblems,
   ],
 };

@@ -177,6 +177,8 @@ function adviceToFinish(run: OpenRun): Advice {
   const place = placeOfScope(scope);
   const isForAll = hosts === undefined && service === undefined;
   const deploy = isForAll ? DEPLOY : command('deploy', place);
+  if (run.digests_unable_to_lead !== undefined)
+    return way`No FE could lead with its change, so ${worded({ edit: 'revert-commit' }, 'revert that change')}, and ${DEPLOY}.`;
 
   switch (mode) {
     case 'restart':

@@ -122,6 +122,8 @@ export const machineOperations = {
       readonly digest: string;
       /** Set for the first FE of a new cluster. It gets a first image, in which root has a password. */
       readonly bootstraps?: true;
+      /** Set if the FE's present definition stays on the machine for `fallBack`: the digest of the running leader. */
+      readonly leader_digest?: string;
     } & StopOptions
   >({
     nameInErrors: 'starting',
@@ -158,6 +160,15 @@ export const machineOperations = {
       if (graceful) states.push(withStoppedContainer(installed, name));
       return [...states, withoutContainer(installed, name)];
     },
+  }),
+  /**
+   * Start the FE with the definition that it had before a run first replaced it under a leader with this digest. Does
+   * nothing if the machine has kept none. No plan has this operation, so no simulation needs the kept definition.
+   */
+  fallBack: kind<OnService & { readonly leader_digest: string }>({
+    nameInErrors: 'putting back the earlier definition of',
+    stopsService: true,
+    machineAfter: (machine, { service }) => withRestartedContainer(machine, service),
   }),
   /** Move files into place whose change needs no restart: these paths, or all if there are none. */
   refresh: kind<{ readonly digest: string; readonly only_paths?: readonly string[] }>({

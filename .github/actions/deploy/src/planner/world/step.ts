@@ -33,6 +33,7 @@ const TITLES = {
   remove: 'remove SERVICE on HOST',
   convert: 'take SERVICE on HOST out, to change its role',
   restart: 'restart SERVICE on HOST',
+  fallback: 'put back the earlier definition of SERVICE on HOST',
   readmit: 'take SERVICE on HOST off the blacklist',
   copy: 'copy the data of SERVICE on HOST',
   move: 'move the data of SERVICE on HOST',

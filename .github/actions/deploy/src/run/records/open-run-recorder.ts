@@ -93,6 +93,11 @@ export class OpenRunRecorder {
     });
   }
 
+  /** Records that no FE could lead with these definitions. */
+  recordFallback(digests: readonly string[]): Promise<void> {
+    return this.#write(this.#tracker.fallBack(digests, now()), []);
+  }
+
   /** Returns the list as the run leaves it, and warnings. The killed runs that it closes go into the history. */
   async end(ending: RunEnding): Promise<{ readonly list: OpenRuns; readonly notes: readonly string[] }> {
     const { desired, signal } = this.#options;

@@ -82,6 +82,7 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
       return machine.fe.metadata === 'empty' ? 'it has no metadata' : null;
     case 'reboot':
       return machine.reboot_phase === 'due' ? null : 'no reboot is planned';
+    case 'fallBack':
     case 'stage':
     case 'pull':
     case 'askRelease':

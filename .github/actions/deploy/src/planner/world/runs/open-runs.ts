@@ -77,4 +77,6 @@ export interface OpenRun extends RunOrigin {
   readonly stopped_nodes: Readonly<Record<string, string>>;
   /** The nodes that its plan brings into the cluster, as `address/service`. */
   readonly joining_nodes: readonly string[];
+  /** The FE definitions that it has taken back, because no FE could lead with them. */
+  readonly digests_unable_to_lead?: readonly string[];
 }

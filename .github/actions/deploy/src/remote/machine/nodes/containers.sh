@@ -4,7 +4,7 @@
 # activate PATH... < secrets
 # Replaces the container that the plan saw, and no other. All checks come before the first change.
 do_activate() {
-  take_arguments service seen_digest new_digest upload marker mounts exit_seconds memory_nodes folders first_image
+  take_arguments service seen_digest new_digest upload marker mounts exit_seconds memory_nodes folders first_image leader_digest
   state=$(state_of "$service") || die "$state"
   old_digest=$(replaceable_digest "$service" "$state" "$seen_digest" "$new_digest") || die "$old_digest"
   dropped_storage=$(check_data_folders "$service" "$state" "$mounts") || die "$dropped_storage"
@@ -12,6 +12,7 @@ do_activate() {
   check_mounted_files "$upload" "$service"
 
   record_new_folders "$service" "$state" "$folders" || exit 1
+  keep_for_fallback "$service" "$old_digest" "$leader_digest" "$@"
   keep_secrets "$service"
   note_neighbours
   keep_first_image "$first_image"
@@ -159,6 +160,22 @@ note_mounted_files() (
   # A file may be a short password.
   if [ -n "$sums" ]; then make_parent "$note" && umask 077 && write "$note" "$sums"; elif [ -e "$note" ]; then rm -f "$note"; fi
   exit 0
+) 2>/dev/null
+
+# keep_for_fallback SERVICE OLD_DIGEST LEADER_DIGEST PATH...: copies the FE's files for fall-back.sh, once for each definition
+# that leads, because a later definition has not led yet. Without a LEADER_DIGEST, the FE cannot go back, and the copy goes.
+# Replaced secrets stay only until the session ends. A full disk stops nothing, because the deploy may be its repair.
+keep_for_fallback() (
+  [ "$1" = starrocks-fe ] || exit 0
+  kept=$dir/.staged/.fallback digest=$2 leader=$3
+  shift 3
+  [ -e "$tmp/fe-secrets" ] || [ ! -e "$dir/state/fe/secrets" ] || cp "$dir/state/fe/secrets" "$tmp/fe-secrets"
+  [ ! -e "$kept" ] || grep -q "^$leader " "$kept/digests" || rm -rf "$kept"
+  [ -n "$leader" ] && mkdir -m 700 "$kept" || exit 0
+  for path; do
+    [ ! -e "$dir/$path" ] || { make_parent "$kept/$path" && cp -p "$(our_file "$path")" "$kept/$path"; } || exit 0
+  done
+  write "$kept/digests" "$leader $digest"
 ) 2>/dev/null
 
 # keep_secrets SERVICE: writes the payload, if there is one, where with-secrets.sh reads it. Only this user may read it.

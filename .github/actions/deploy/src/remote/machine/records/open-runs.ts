@@ -23,7 +23,13 @@ function isOpenRun(record: OpenRun | null): boolean {
   const lists = [record.planned_hosts, record.changed_hosts, record.last_steps, record.joining_nodes];
 
   return (
-    [[run, actor, commit, started, updated], scope.hosts ?? [], scope.lost ?? [], ...lists].every(areTexts) &&
+    [
+      [run, actor, commit, started, updated],
+      scope.hosts ?? [],
+      scope.lost ?? [],
+      record.digests_unable_to_lead ?? [],
+      ...lists,
+    ].every(areTexts) &&
     areCounts(Date.parse(started), Date.parse(updated)) &&
     record.goal !== null &&
     (position === undefined || areCounts(position?.first, position?.last, position?.total))

@@ -24,6 +24,7 @@ import { filterFiles } from '../firewall/filter-files.ts';
 import writeFilterScript from '../firewall/write-filter.sh';
 import rebootScript from '../machines/reboot.sh';
 import adoptScript from '../nodes/adopt.sh';
+import fallBackScript from '../nodes/fall-back.sh';
 import recreateScript from '../nodes/recreate.sh';
 import askReleaseScript from '../releases/ask-release.sh';
 import { imageGuardLines, newestReleaseLines } from '../releases/release-records.ts';
@@ -110,7 +111,15 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     memory_nodes: nodeServiceNamed(host, operation.service)?.memory_nodes ?? '',
     folders: filledFolderLines(host, operation.service).join('\n'),
     first_image: operation.bootstraps ? (context.firstImage ?? 'none') : '',
+    leader_digest: operation.leader_digest ?? '',
     paths: installedPaths(host, operation.service),
+  }),
+  fallBack: ({ service, leader_digest }, host) => ({
+    service,
+    leader_digest,
+    memory_nodes: nodeServiceNamed(host, service)?.memory_nodes ?? '',
+    // The other shared files stay, because the machine's BEs may have restarted with them.
+    paths: ['docker-compose.yml', '.env', ...host.files.flatMap(file => (file.service === service ? file.path : []))],
   }),
   refresh: ({ only_paths }, host, context) => ({
     upload: host.digest,
@@ -290,6 +299,7 @@ const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind']
   reboot: rebootScript,
   runCommand: rebootScript,
   recreate: recreateScript,
+  fallBack: fallBackScript,
   writeFilter: writeFilterScript,
 };
 

@@ -1,0 +1,81 @@
+/*
+ * Only an election shows whether an FE can lead with its definition, and able-to-lead.ts knows only some of the reasons
+ * why it cannot. So each FE's machine keeps the definition that a rollout replaces. If the FEs then exit instead of
+ * leading, all of them fall back to it. The old leader alone would not do, because it may lose every election.
+ */
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { DEPLOY, way, worded } from '#compiler/health/way-out.ts';
+import { openRunsOf } from '../../verify/unfinished-runs.ts';
+import { type ClusterView, type FeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
+import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';
+import { formerAddress } from '../../world/machines/moved-machines.ts';
+import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
+import { planProblem, type Refusal } from '../../world/refusal.ts';
+import type { Step } from '../../world/step.ts';
+import { runningLeader } from '../restarts/leader-first.ts';
+import { nodeStep } from '../step-builders.ts';
+
+/**
+ * Returns the digest under which the machine keeps the FE's present definition; null if the FE cannot return to it. An
+ * earlier release may be unable to read what a later one has written, and an earlier folder holds outdated metadata.
+ */
+export function leaderDigestToKeep(view: ClusterView, node: FeNode): string | null {
+  const { container, service, machine } = node;
+  if (container === null || container.is_adopted === true || container.image !== service.image) return null;
+
+  const isMoving = pendingDataMoves(service, machine).length + foldersMovedByHand(node).length > 0;
+  if (isMoving || formerAddress(node) !== null) return null;
+  return runningLeader(view)?.container?.digest ?? null;
+}
+
+/**
+ * Returns the FEs that Docker has had to start again.
+ * @param led the last view in which an FE was the leader
+ */
+export const frontendsThatExited = (view: ClusterView, led: ClusterView): FeNode[] =>
+  view.frontends.filter(({ key, container }) => {
+    const before = led.frontends.find(node => node.key === key)?.container;
+    const restartsBefore = before?.digest === container?.digest ? (before?.restarts ?? 0) : 0;
+    return container !== null && container.restarts > restartsBefore;
+  });
+
+/**
+ * Returns the steps that put the earlier definitions back; [] if they cannot help, or could harm. They stop all
+ * followers at once, so the exits must prove that no leader has a quorum, not even one that this run cannot see.
+ * @param led the last view in which an FE was the leader
+ */
+export function fallbackSteps(view: ClusterView, led: ClusterView, lockedHosts: ReadonlySet<string>): Step[] {
+  const leader_digest = runningLeader(led)?.container?.digest;
+  if (leader_digest === undefined || runningLeader(view) !== null) return [];
+  if (canElectLeaderWithout(view, frontendsThatExited(view, led))) return [];
+
+  const isInReach = ({ host, container }: FeNode): boolean => container !== null && lockedHosts.has(host.address);
+  const outOfReach = [...view.frontends.filter(node => !isInReach(node)), ...view.leavingFrontends];
+  if (!canElectLeaderWithout(view, outOfReach)) return [];
+
+  return view.frontends
+    .filter(node => isInReach(node) && node.service.role === 'follower')
+    .map(node =>
+      nodeStep(node, 'fallback', 'no FE could lead with the new one', [
+        { kind: 'fallBack', host: node.host.address, service: node.service.name, leader_digest },
+      ]),
+    );
+}
+
+export const REVERT_DEFINITION = way`${worded({ edit: 'revert-commit' }, 'Revert that change')}, and ${DEPLOY}.`;
+
+/** Refuses to cause the same outage again, as the next merge or restart window would. */
+export function failedDefinitionProblems(view: ClusterView): Refusal[] {
+  const failedDigests = openRunsOf(view).flatMap(run => run.digests_unable_to_lead ?? []);
+  const nodes = view.frontends.filter(
+    node =>
+      isSelectedAndReachable(node) &&
+      failedDigests.includes(node.service.digest) &&
+      node.container?.digest !== node.service.digest,
+  );
+  if (nodes.length === 0) return [];
+
+  const hosts = joinWithAnd(nodes.map(({ host }) => host.address));
+  const message = `An earlier deploy gave the FE on ${hosts} this definition, and took it back because no FE could lead.`;
+  return [planProblem('E_CANNOT_LEAD', null, message, REVERT_DEFINITION)];
+}

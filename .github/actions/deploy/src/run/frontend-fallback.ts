@@ -1,0 +1,176 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import type { Problem } from '../base/error.ts';
+import { lastLogError, withoutLogPrefix } from '../diagnose/logs.ts';
+import { runningLeader } from '../planner/rules/restarts/leader-first.ts';
+import {
+  fallbackSteps,
+  frontendsThatExited,
+  leaderDigestToKeep,
+  REVERT_DEFINITION,
+} from '../planner/rules/settings/fallback.ts';
+import { waitUntil } from '../planner/rules/wait-limit.ts';
+import { buildView, type ClusterView, type FeNode, initialRunProgress } from '../planner/world/cluster-view.ts';
+import { isServing } from '../planner/world/nodes/node-state.ts';
+import type { Operation } from '../planner/world/operation.ts';
+import { planProblem } from '../planner/world/refusal.ts';
+import type { Step } from '../planner/world/step.ts';
+import type { World } from '../planner/world/world.ts';
+import type { ConvergeResult } from './converge.ts';
+import { type ConvergeOptions, type FleetOperations, type StepRecord, wrapFleet } from './converge-types.ts';
+import { runWave } from './wave.ts';
+
+const POLL_MS = 2000;
+/** An FE may have started again since its exit, and logs much while it waits for a leader. */
+const LOG_LINES = 5000;
+
+interface FallbackOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
+  /** Receives the digests of the definitions with which no FE could lead. */
+  readonly recordFallback: (digests: readonly string[]) => Promise<void>;
+}
+
+/** Brings a leader back if a deploy has given the FEs a definition with which none can lead. */
+export class FrontendFallback {
+  readonly #fleet: FleetOperations;
+  readonly #options: FallbackOptions;
+  /** The view before the latest wave. */
+  #view: ClusterView | null = null;
+  /** The last view with a leader before a wave that could cost the leader. */
+  #led: ClusterView | null = null;
+
+  constructor(fleet: FleetOperations, options: FallbackOptions) {
+    this.#fleet = fleet;
+    this.#options = options;
+  }
+
+  /** Call this before each wave. */
+  announce(steps: readonly Step[], view: ClusterView): void {
+    this.#view = view;
+    const redefinesFrontend = steps.some(({ operations }) => operations.some(activatesFrontend));
+    if (redefinesFrontend && runningLeader(view) !== null) this.#led = view;
+  }
+
+  /** Returns a fleet whose machines keep the FE definitions that it replaces. That is no part of an approved plan. */
+  keepingDefinitions(fleet: FleetOperations): FleetOperations {
+    return wrapFleet(fleet, { run: (operation, ...rest) => fleet.run(this.#withLeaderDigest(operation), ...rest) });
+  }
+
+  #withLeaderDigest(operation: Operation): Operation {
+    if (!activatesFrontend(operation) || this.#view === null) return operation;
+
+    const node = this.#view.frontends.find(({ host }) => host.address === operation.host);
+    const leader_digest = node === undefined ? null : leaderDigestToKeep(this.#view, node);
+    return leader_digest === null ? operation : { ...operation, leader_digest };
+  }
+
+  /** Puts the earlier definitions back if the deploy has failed because its FEs exit. Returns the deploy's new result. */
+  async afterDeploy(result: ConvergeResult): Promise<ConvergeResult> {
+    const led = this.#led;
+    if (led === null || result.isDone || result.problems.length === 0 || this.#options.signal.aborted) return result;
+
+    const lastView = viewOf(led, result.world);
+    if (frontendsThatExited(lastView, led).length === 0) return result;
+
+    // A failed handover ends a deploy before the other FEs have tried to lead.
+    const stepsIn = (view: ClusterView): Step[] => fallbackSteps(view, led, this.#fleet.lockedHosts);
+    const hasWaited = result.problems.some(({ step }) => step === 'wait') && runningLeader(lastView) === null;
+    const view = hasWaited ? lastView : await this.#awaitLeader(lastView, [], polled => stepsIn(polled).length > 0);
+
+    const steps = stepsIn(view);
+    if (steps.length === 0 || this.#options.signal.aborted) return { ...result, world: view.world };
+
+    // The logs go with the containers.
+    const lastErrors = await Promise.all(frontendsThatExited(view, led).map(node => this.#lastErrorOf(node)));
+    return this.#fallBack(steps, view, result, lastErrors.flat());
+  }
+
+  async #lastErrorOf({ key, host, service }: FeNode): Promise<string[]> {
+    const error = lastLogError(await this.#fleet.logs(host.address, service.name, LOG_LINES).catch(() => ''));
+    return error === null ? [] : [`${key}: ${withoutLogPrefix(error)}`];
+  }
+
+  async #fallBack(
+    steps: readonly Step[],
+    before: ClusterView,
+    result: ConvergeResult,
+    lastErrors: readonly string[],
+  ): Promise<ConvergeResult> {
+    const { onProgress, signal, recordFallback } = this.#options;
+    const attempts: StepRecord[] = [];
+    const failures = await runWave({
+      steps,
+      view: before,
+      fleet: this.#fleet,
+      progress: initialRunProgress(before.world),
+      records: attempts,
+      options: { approved: null, onProgress, signal },
+    });
+
+    // Only the machines know which of them have kept a definition.
+    const started = await this.#observe(before);
+    const restored = before.frontends.filter(({ key, container }) =>
+      started.frontends.some(node => node.key === key && node.container && node.container.digest !== container?.digest),
+    );
+    const records = attempts.filter(
+      ({ step, outcome }) => outcome !== 'done' || restored.some(({ host }) => host.address === step.host),
+    );
+
+    const view = restored.length === 0 ? started : await this.#awaitLeader(started, restored);
+    const ended = { ...result, world: view.world, records: [...result.records, ...records] };
+    const leader = runningLeader(view);
+    if (restored.length === 0 || leader === null) return { ...ended, problems: [...result.problems, ...failures] };
+
+    await recordFallback([...new Set(restored.map(({ service }) => service.digest))]);
+    // The wait for a leader is over, and its advice is outdated.
+    const others = result.problems.filter(({ step }) => step !== 'wait');
+    return { ...ended, problems: [fallbackProblem(restored, leader, lastErrors), ...others, ...failures] };
+  }
+
+  /**
+   * Polls until an FE leads and these FEs serve, or the time is up. An FE answers as the leader for a moment before it
+   * exits, so two polls must show the same leader.
+   */
+  async #awaitLeader(
+    start: ClusterView,
+    awaited: readonly FeNode[],
+    isHopeless: (view: ClusterView) => boolean = () => false,
+  ): Promise<ClusterView> {
+    const { onProgress, signal } = this.#options;
+    const deadlineMs = performance.now() + waitUntil(start, 'fe_ready', '', start.frontends).limit_seconds * 1000;
+    const isBack = (node: FeNode): boolean => isServing(node) || awaited.every(({ key }) => key !== node.key);
+    onProgress({ host: null, service: null, activity: 'waiting until a leader answers' });
+
+    let view = start;
+    while (!isHopeless(view) && performance.now() < deadlineMs && !signal.aborted) {
+      const leaderBefore = runningLeader(view)?.key;
+      await sleep(POLL_MS, null, { signal }).catch(() => null);
+      view = await this.#observe(view);
+
+      const hasKeptLeader = leaderBefore !== undefined && leaderBefore === runningLeader(view)?.key;
+      if (hasKeptLeader && view.frontends.every(isBack)) break;
+    }
+
+    onProgress({ host: null, service: null, activity: null });
+    return view;
+  }
+
+  async #observe(view: ClusterView): Promise<ClusterView> {
+    const machines = view.frontends.map(({ host }) => host.address);
+    return viewOf(view, await this.#fleet.observe(view.world, { machines, probedHosts: 'all' }));
+  }
+}
+
+const activatesFrontend = (operation: Operation): operation is Extract<Operation, { readonly kind: 'activate' }> =>
+  operation.kind === 'activate' && operation.service === 'starrocks-fe';
+
+const viewOf = ({ desired, request }: ClusterView, world: World): ClusterView =>
+  buildView({ desired, request, world, progress: initialRunProgress(world) });
+
+function fallbackProblem(restored: readonly FeNode[], leader: FeNode, detail: readonly string[]): Problem {
+  const hosts = joinWithAnd(restored.map(({ host }) => host.address));
+  const message = `No FE could lead with the new definition, so this run put the earlier one back on ${hosts}. The FE on ${leader.host.address} leads now.`;
+  return {
+    ...planProblem('E_CANNOT_LEAD', null, message, REVERT_DEFINITION),
+    detail,
+  };
+}

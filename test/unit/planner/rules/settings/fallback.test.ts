@@ -1,0 +1,71 @@
+import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { fallbackSteps, leaderDigestToKeep } from '#deploy/planner/rules/settings/fallback.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import { withContainer } from '../../plan/worlds.ts';
+import { three } from '../../review/sides.ts';
+import { Compiled } from '../../world/compiled.ts';
+
+const [LEADER, SECOND, THIRD] = ['192.168.1.10', '192.168.1.11', '192.168.1.12'] as const;
+const before = new Compiled();
+const changed = new Compiled('defaults: { fe_env: { A: b } }\n');
+const LED_DIGEST = before.desired.cluster.hosts[0]?.fe?.digest;
+
+describe("the machine keeps an FE's definition", () => {
+  function digestsFor(declared: Compiled, world = declared.runningAs(before)): (string | null)[] {
+    const view = readOnlyView(declared.desired.cluster, world);
+    return view.frontends.map(node => leaderDigestToKeep(view, node));
+  }
+
+  it('under the digest of the leader', () => {
+    expect(digestsFor(changed)).toEqual([LED_DIGEST, LED_DIGEST, LED_DIGEST]);
+  });
+
+  it.each([
+    ['the release changes', new Compiled('', { version: '4.1.9' })],
+    ['the metadata moves', new Compiled('defaults: { folders: { fe_meta: /meta/fe } }\n')],
+  ])('not if %s', (_, declared) => {
+    expect(digestsFor(declared)).toEqual([null, null, null]);
+  });
+
+  it('not if a person has made its container', () => {
+    const world = withContainer(changed.runningAs(before), SECOND, 'starrocks-fe', { is_adopted: true });
+    expect(digestsFor(changed, world)).toEqual([LED_DIGEST, null, LED_DIGEST]);
+  });
+});
+
+describe('the followers fall back', () => {
+  const withLeader = changed.runningAs(before);
+  const withoutLeader: World = { ...withLeader, cluster: unknownWithReason('no FE leads') };
+
+  const exited = (world: World, ...hosts: string[]): World =>
+    hosts.reduce((soFar, host) => withContainer(soFar, host, 'starrocks-fe', { restarts: 1 }), world);
+
+  function hostsIn(world: World, { led = withLeader, locked = three as readonly string[] } = {}): (string | null)[] {
+    const viewOf = (seen: World) => readOnlyView(changed.desired.cluster, seen);
+    return fallbackSteps(viewOf(world), viewOf(led), new Set(locked)).map(({ host }) => host);
+  }
+
+  it('all together, once their exits leave no quorum', () => {
+    expect(hostsIn(exited(withoutLeader, SECOND, THIRD))).toEqual([LEADER, SECOND, THIRD]);
+  });
+
+  it('not while a leader that the run cannot see may have a quorum', () => {
+    expect(hostsIn(exited(withoutLeader, SECOND))).toEqual([]);
+  });
+
+  it('not for exits from before the last leader', () => {
+    expect(hostsIn(exited(withoutLeader, SECOND, THIRD), { led: exited(withLeader, SECOND, THIRD) })).toEqual([]);
+  });
+
+  it('not while an FE leads', () => {
+    expect(hostsIn(exited(withLeader, SECOND, THIRD))).toEqual([]);
+  });
+
+  it('only on locked machines, and only if these have a quorum', () => {
+    const world = exited(withoutLeader, SECOND, THIRD);
+    expect(hostsIn(world, { locked: [SECOND, THIRD] })).toEqual([SECOND, THIRD]);
+    expect(hostsIn(world, { locked: [SECOND] })).toEqual([]);
+  });
+});
