@@ -183,6 +183,10 @@ export const firstLogError = (text: string): string | null => quotedLine(lastTro
 /** Returns the last error of a log; null if there is none. */
 export const lastLogError = (text: string): string | null => quotedLine(cleanLogLines(text).findLast(isErrorLine));
 
+/** Like `lastLogError`, but prefers an error of StarRocks itself to a complaint of the script that starts it again. */
+export const lastStarRocksError = (text: string): string | null =>
+  quotedLine(cleanLogLines(text).findLast(line => SEVERE.test(line) && isErrorLine(line))) ?? lastLogError(text);
+
 /**
  * Matches the log messages of exits that also happen in a healthy cluster, after which the container's next start may
  * succeed. An FE exits if it loses the leadership, cannot reach the other followers or has to copy their log. An

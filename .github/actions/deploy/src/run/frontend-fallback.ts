@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
-import { lastLogError, withoutLogPrefix } from '../diagnose/logs.ts';
+import { lastStarRocksError, withoutLogPrefix } from '../diagnose/logs.ts';
 import { runningLeader } from '../planner/rules/restarts/leader-first.ts';
 import {
   fallbackSteps,
@@ -21,6 +21,8 @@ import { type ConvergeOptions, type FleetOperations, type StepRecord, wrapFleet 
 import { runWave } from './wave.ts';
 
 const POLL_MS = 2000;
+/** An FE answers as the leader before it compares its settings. On a busy machine, it was seen to exit 7 s later. */
+const PROVEN_LEADER_MS = 20_000;
 /** An FE may have started again since its exit, and logs much while it waits for a leader. */
 const LOG_LINES = 5000;
 
@@ -63,15 +65,16 @@ export class FrontendFallback {
     return leader_digest === null ? operation : { ...operation, leader_digest };
   }
 
-  /** Puts the earlier definitions back if the deploy has failed because its FEs exit. Returns the deploy's new result. */
+  /** Puts the earlier definitions back if the FEs exit and leave no leader. Returns the deploy's new result. */
   async afterDeploy(result: ConvergeResult): Promise<ConvergeResult> {
     const led = this.#led;
-    if (led === null || result.isDone || result.problems.length === 0 || this.#options.signal.aborted) return result;
+    if (led === null || this.#options.signal.aborted) return result;
 
     const lastView = viewOf(led, result.world);
-    if (frontendsThatExited(lastView, led).length === 0) return result;
+    const hasKeptLeader = processOfLeader(lastView) === processOfLeader(led);
+    if (hasKeptLeader || frontendsThatExited(lastView, led).length === 0) return result;
 
-    // A failed handover ends a deploy before the other FEs have tried to lead.
+    // A deploy may end while a leader is about to exit, or after a failed handover, before the others have tried to lead.
     const stepsIn = (view: ClusterView): Step[] => fallbackSteps(view, led, this.#fleet.lockedHosts);
     const hasWaited = result.problems.some(({ step }) => step === 'wait') && runningLeader(lastView) === null;
     const view = hasWaited ? lastView : await this.#awaitLeader(lastView, [], polled => stepsIn(polled).length > 0);
@@ -81,11 +84,12 @@ export class FrontendFallback {
 
     // The logs go with the containers.
     const lastErrors = await Promise.all(frontendsThatExited(view, led).map(node => this.#lastErrorOf(node)));
-    return this.#fallBack(steps, view, result, lastErrors.flat());
+    const { isDone: _, ...unfinished } = result;
+    return this.#fallBack(steps, view, unfinished, lastErrors.flat());
   }
 
   async #lastErrorOf({ key, host, service }: FeNode): Promise<string[]> {
-    const error = lastLogError(await this.#fleet.logs(host.address, service.name, LOG_LINES).catch(() => ''));
+    const error = lastStarRocksError(await this.#fleet.logs(host.address, service.name, LOG_LINES).catch(() => ''));
     return error === null ? [] : [`${key}: ${withoutLogPrefix(error)}`];
   }
 
@@ -126,10 +130,7 @@ export class FrontendFallback {
     return { ...ended, problems: [fallbackProblem(restored, leader, lastErrors), ...others, ...failures] };
   }
 
-  /**
-   * Polls until an FE leads and these FEs serve, or the time is up. An FE answers as the leader for a moment before it
-   * exits, so two polls must show the same leader.
-   */
+  /** Polls until an FE has stayed the leader and these FEs serve, or the time is up. */
   async #awaitLeader(
     start: ClusterView,
     awaited: readonly FeNode[],
@@ -141,13 +142,14 @@ export class FrontendFallback {
     onProgress({ host: null, service: null, activity: 'waiting until a leader answers' });
 
     let view = start;
+    let leadsSinceMs = performance.now();
     while (!isHopeless(view) && performance.now() < deadlineMs && !signal.aborted) {
-      const leaderBefore = runningLeader(view)?.key;
+      const leaderBefore = processOfLeader(view);
       await sleep(POLL_MS, null, { signal }).catch(() => null);
       view = await this.#observe(view);
 
-      const hasKeptLeader = leaderBefore !== undefined && leaderBefore === runningLeader(view)?.key;
-      if (hasKeptLeader && view.frontends.every(isBack)) break;
+      if (leaderBefore === null || leaderBefore !== processOfLeader(view)) leadsSinceMs = performance.now();
+      if (performance.now() - leadsSinceMs >= PROVEN_LEADER_MS && view.frontends.every(isBack)) break;
     }
 
     onProgress({ host: null, service: null, activity: null });
@@ -162,6 +164,12 @@ export class FrontendFallback {
 
 const activatesFrontend = (operation: Operation): operation is Extract<Operation, { readonly kind: 'activate' }> =>
   operation.kind === 'activate' && operation.service === 'starrocks-fe';
+
+/** Tells one process of a leader from the next; null if no FE leads. */
+function processOfLeader(view: ClusterView): string | null {
+  const leader = runningLeader(view);
+  return leader && `${leader.key} ${leader.container?.started_at}`;
+}
 
 const viewOf = ({ desired, request }: ClusterView, world: World): ClusterView =>
   buildView({ desired, request, world, progress: initialRunProgress(world) });

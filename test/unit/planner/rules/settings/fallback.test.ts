@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { lastStarRocksError } from '#deploy/diagnose/logs.ts';
 import { fallbackSteps, leaderDigestToKeep } from '#deploy/planner/rules/settings/fallback.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -68,4 +69,13 @@ describe('the followers fall back', () => {
     expect(hostsIn(world, { locked: [SECOND, THIRD] })).toEqual([SECOND, THIRD]);
     expect(hostsIn(world, { locked: [SECOND] })).toEqual([]);
   });
+});
+
+it("the report quotes the FE's reason to exit, although its next start has complained since", () => {
+  const reason =
+    "2027-01-05 18:15:52.566Z ERROR (state-change-executor|92) [GlobalStateMgr.checkCaseInsensitive():2831] The configuration of 'enable_table_name_case_insensitive' does not support modification";
+  const complaint = 'Warn: update max user processes failed';
+
+  expect(lastStarRocksError(`${reason}\n${complaint}\n`)).toBe(reason);
+  expect(lastStarRocksError(`${complaint}\n`)).toBe(complaint);
 });
