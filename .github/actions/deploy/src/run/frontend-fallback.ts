@@ -3,14 +3,10 @@ import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { lastStarRocksError, withoutLogPrefix } from '../diagnose/logs.ts';
 import { runningLeader } from '../planner/rules/restarts/leader-first.ts';
-import {
-  fallbackSteps,
-  frontendsThatExited,
-  leaderDigestToKeep,
-  REVERT_DEFINITION,
-} from '../planner/rules/settings/fallback.ts';
+import { fallbackSteps, leaderDigestToKeep, REVERT_DEFINITION } from '../planner/rules/settings/fallback.ts';
 import { waitUntil } from '../planner/rules/wait-limit.ts';
 import { buildView, type ClusterView, type FeNode, initialRunProgress } from '../planner/world/cluster-view.ts';
+import { frontendsThatExited } from '../planner/world/nodes/exited-frontends.ts';
 import { isServing } from '../planner/world/nodes/node-state.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { planProblem } from '../planner/world/refusal.ts';

@@ -9,6 +9,7 @@ import { openRunsOf } from '../../verify/unfinished-runs.ts';
 import { type ClusterView, type FeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';
 import { formerAddress } from '../../world/machines/moved-machines.ts';
+import { frontendsThatExited } from '../../world/nodes/exited-frontends.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import type { Step } from '../../world/step.ts';
@@ -27,17 +28,6 @@ export function leaderDigestToKeep(view: ClusterView, node: FeNode): string | nu
   if (isMoving || formerAddress(node) !== null) return null;
   return runningLeader(view)?.container?.digest ?? null;
 }
-
-/**
- * Returns the FEs that Docker has had to start again.
- * @param led the last view in which an FE was the leader
- */
-export const frontendsThatExited = (view: ClusterView, led: ClusterView): FeNode[] =>
-  view.frontends.filter(({ key, container }) => {
-    const before = led.frontends.find(node => node.key === key)?.container;
-    const restartsBefore = before?.digest === container?.digest ? (before?.restarts ?? 0) : 0;
-    return container !== null && container.restarts > restartsBefore;
-  });
 
 /**
  * Returns the steps that put the earlier definitions back; [] if they cannot help, or could harm. They stop all
