@@ -50,7 +50,7 @@ describeInLab("a cluster without containers, in Shanghai's time zone and with St
       `${run} --pid host --entrypoint sleep ${imageOf(kind, version)} 86400 &&
       docker exec old-${kind} bash -c "${prepare}" &&
       pid=$(docker inspect --format '{{.State.Pid}}' old-${kind}) &&
-      { setsid nsenter -t $pid -m env -i $(tr '\\0' ' ' </proc/$pid/environ) ${start} </dev/null >/data/${kind}.out 2>&1 &
+      { setsid nsenter -t $pid -m env -i $(tr '\\0' ' ' </proc/$pid/environ) ${start} --logconsole </dev/null >/proc/$pid/fd/1 2>&1 &
         echo $! >/run/bare-${kind}.pid; }`,
     );
   };

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -112,7 +112,7 @@ test('the inventory finds an FE in a container of any name, with its conf, mount
       confText: 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n',
       env: expect.objectContaining({ TZ: 'Asia/Tokyo' }),
       timeZone: /\/zoneinfo\/(?:posix\/)?(.*)/.exec(
-        spawnSync('readlink', ['/etc/localtime'], { encoding: 'utf8' }).stdout,
+        execFileSync('sh', ['-c', 'readlink /etc/localtime || true'], { encoding: 'utf8' }),
       )?.[1],
       limits: { nofile: expect.stringMatching(/^\d+$/), nproc: expect.any(String) },
       user: `${process.getuid?.()}:${process.getgid?.()}`,
