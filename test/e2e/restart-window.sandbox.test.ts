@@ -117,7 +117,7 @@ it('restarts pause between two nodes when the window closes, and end in the next
 
   setClock(opensAtMs + 24 * HOUR_MS);
   const rest = await scheduledDeploy();
-  expect([rest.outcome, restartCount(rest)]).toEqual(['changed', 2]);
+  expect([rest.outcome, problemsOf(rest), restartCount(rest)]).toEqual(['changed', [], 2]);
   expect(await scheduledRun()).toContain('no approved step waits');
 });
 
