@@ -180,6 +180,23 @@ it("a rollout that is cancelled at its first node waits for a person's deploy, a
   expect(restartCount(await scheduledDeploy())).toBe(2);
 });
 
+it('a scheduled run that has read an approval does not use it once a person has deployed again', async () => {
+  declare('read early');
+  await cluster.deploy();
+  setClock(opensAtMs);
+  const work = await findScheduledWork(project.input('deploy'), {});
+  if (work.kind === 'idle') throw new Error(work.message);
+
+  vi.restoreAllMocks();
+  declare('read later');
+  await cluster.deploy();
+
+  declare('read early');
+  setClock(opensAtMs);
+  const late = await project.run('deploy', { ...work.input, windowUse: 'only-waiting' });
+  expect([problemsOf(late).join(), restartCount(late)]).toEqual([expect.stringContaining('replaced the approval'), 0]);
+});
+
 it('a freeze ends the approval, also for a clone that has not seen the freeze', async () => {
   await cluster.deploy();
   declare('stopped', { restart_window: 'never' });
@@ -246,7 +263,7 @@ it('a person overrides the window, but only with a reason', async () => {
 });
 
 it('a rollout that fails at night is not tried again, and its repair at noon does not wait', async () => {
-  const be_conf = { be_service_threads: 65, datacache_disk_high_level: 1.5 };
+  const be_conf = { datacache_disk_high_level: 1.5, datacache_disk_size: '1G' };
   cluster.declare({ defaults: { be_env: { ZONE: 'c' }, be_conf }, more: { restart_window: WINDOW } });
   expect(await paste('starrocks-ha deploy', 2)).toContain('Do this?');
 

@@ -43,9 +43,12 @@ describeInLab('a change waits for the restart window', () => {
     return [fe?.['Value'], be?.['VALUE']];
   }
 
-  async function keysOfBackend(): Promise<string[] | undefined> {
-    const environment = await must(cluster.host(0), "docker exec starrocks-be cat /proc/1/environ | tr '\\0' '\\n'");
-    return environment.match(/(?<=^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY)=).*/gm)?.toSorted();
+  async function keysOfBackend(): Promise<string[]> {
+    // Process 1 may be an init of the image, which never gets the secrets.
+    const ofAllProcesses =
+      "docker exec starrocks-be sh -c 'cat /proc/[0-9]*/environ 2>/dev/null; true' | tr '\\0' '\\n'";
+    const environment = await must(cluster.host(0), ofAllProcesses);
+    return [...new Set(environment.match(/(?<=^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY)=).*/gm))].toSorted();
   }
 
   /** Does at night what `deploy --only-waiting` does. Returns the message of an idle run. */

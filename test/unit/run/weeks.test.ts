@@ -120,6 +120,19 @@ describe('the last event of a week', () => {
     expect(screen).toMatch(/E_SECRET_WAITS.*S3_KEY/s);
   });
 
+  it.each([
+    ['all BEs', 3],
+    ['upgrade', 6],
+  ] as const)('a deploy beside a machine that is away keeps the approval of %s', async (edit, nodeCount) => {
+    const away: WeekEvent[] = [{ kind: 'machine-dies', at: 2 }, deploy('noon', 1), { kind: 'machine-returns', at: 0 }];
+    expect(await touchedIn(commit(edit), deploy('noon'), ...away, night())).toHaveLength(nodeCount);
+  });
+
+  it('a narrow deploy that touches one node of an upgrade ends the approval of all', async () => {
+    const { screen } = await lastOf(commit('upgrade'), deploy('noon'), commit('one BE', 1), deploy('noon', 1));
+    expect(screen).toContain('This run ends the approval for 6 nodes');
+  });
+
   it('an upgrade stays approved while a machine is away, and runs once that is back', async () => {
     const away: WeekEvent[] = [
       { kind: 'machine-dies', at: 2 },

@@ -38,6 +38,7 @@ import {
   type HostSketch,
   stopped,
   withBackends,
+  withContainer,
   withFrontends,
   withMachine,
 } from './worlds.ts';
@@ -342,6 +343,20 @@ describe('while an upgrade waits for the window', () => {
 
       expect(does.toSorted()).toEqual(frontendHosts.map(({ address }) => `start starrocks-fe on ${address}`));
       expect(waiting).toHaveLength(3 + frontendHosts.length);
+    });
+
+    it.each([
+      ['Sun 02:00-05:00 UTC', [`downgrade starrocks-fe on ${HOST}`], []],
+      ['never', [], ['E_NO_LEADER']],
+    ])('a release with which the only FE crashes is left only outside a freeze: %s', (restart_window, first, codes) => {
+      const declared = oneFrontend({ restart_window });
+      const down = stopped(becomes(declared, oneFrontend(NEWER)), HOST, 'starrocks-fe');
+      const crashing = withContainer(down, HOST, 'starrocks-fe', { state: 'restarting', restarts: 5 });
+
+      const plan = makePlan(declared, { ...crashing, cluster: unknownWithReason('no FE answers') }, closed);
+
+      expect(stepsToApprove(plan).map(stepTitle).slice(0, 1)).toEqual(first);
+      expect(plan.problems.map(({ code }) => code)).toEqual(codes);
     });
 
     it.each([

@@ -276,9 +276,10 @@ describe('while a restart waits for the window', () => {
     [false, 'its heap', larger('')],
     [false, 'its release', new Compiled('', { version: '4.1.9' })],
     [true, 'a setting', larger('qe_max_connection: 2048')],
+    [true, 'a mounted file', new Compiled('defaults: { fe_files: { keystore.p12: /etc/ssl/two.p12 } }\n')],
     [true, 'a variable', new Compiled('defaults: { fe_env: { KEY_ID: two } }\n')],
   ])('it is %s that a node keeps its secrets at a restart by hand if it lacks %s', (keeps, _name, to) => {
     const view = readOnlyView(to.desired.cluster, meets(to, [], { from }));
-    expect(view.frontends.map(node => keepsItsSecrets(view, node))).toEqual(hosts.map(() => keeps));
+    expect(view.frontends.map(keepsItsSecrets)).toEqual(hosts.map(() => keeps));
   });
 });

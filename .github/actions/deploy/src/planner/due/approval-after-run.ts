@@ -1,4 +1,5 @@
 /** Says which steps are approved for the restart window once a run has ended. */
+
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { FREEZE } from '#compiler/contract/restart-window.ts';
 import { presentOpening } from '../../base/window-times.ts';
@@ -9,6 +10,9 @@ import {
   desiredStateDigest,
   isForDeclaredDefinition,
 } from '../plan/approval.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { Step } from '../world/step.ts';
+import type { World } from '../world/world.ts';
 import { openingForWork, type SavedApproval } from './due.ts';
 import { placeKeyOf, stepsToApprove, type WaitingWork } from './waiting-work.ts';
 
@@ -23,6 +27,7 @@ export type EffectOnApproval =
 
 interface EndedRun {
   readonly desired: ClusterJson;
+  readonly world: World;
   readonly ending: EffectOnApproval;
   /** The work that still waits; null if none does. */
   readonly work: WaitingWork | null;
@@ -33,13 +38,12 @@ interface EndedRun {
 
 /** Returns the approval that the run leaves in force; `before` itself if it stays as it is. */
 export function approvalAfterRun(before: SavedApproval | null, run: EndedRun): SavedApproval | null {
-  const { desired, ending, work, isDraining, nowMs } = run;
+  const { desired, ending, work, nowMs } = run;
   if (ending.kind === 'ends' || desired.restart_window === FREEZE) return null;
-  if (work === null) return isDraining && before?.isForThisCheckout === true ? before : null;
 
-  const kept = before === null ? [] : untouchedSteps(before, desired, work);
+  const kept = before === null ? [] : untouchedSteps(before, run);
   const added =
-    ending.kind === 'approves' && stepsToApprove(work.planForWindow).length > 0
+    ending.kind === 'approves' && work !== null && stepsToApprove(work.planForWindow).length > 0
       ? approvalForPlan(desired, work.planForWindow, ending.secrets)
       : null;
   if (added === null && kept.length === 0) return null;
@@ -49,8 +53,8 @@ export function approvalAfterRun(before: SavedApproval | null, run: EndedRun): S
 
   // A missed opening keeps its date, so that the drift check sees the miss. A run that approves or pauses has had the present one.
   const isMissed = keepsDate && before !== null && before.opening.closesAtMs <= nowMs;
-  const fromMs = keepsDate ? nowMs : (presentOpening(work.window, nowMs)?.closesAtMs ?? nowMs);
-  const opening = isMissed ? before.opening : openingForWork(work, fromMs);
+  const fromMs = keepsDate || work === null ? nowMs : (presentOpening(work.window, nowMs)?.closesAtMs ?? nowMs);
+  const opening = isMissed || work === null ? (before?.opening ?? null) : openingForWork(work, fromMs);
   if (opening === null) return null;
 
   const addedPlaces = new Set(added?.steps.map(placeKeyOf));
@@ -61,7 +65,7 @@ export function approvalAfterRun(before: SavedApproval | null, run: EndedRun): S
   const approval: Approval = {
     format: 1,
     tree: desiredStateDigest(desired),
-    digest: work.planForWindow.digest,
+    digest: work?.planForWindow.digest ?? before?.approval.digest ?? '',
     steps: [...(added?.steps ?? []), ...keptSteps],
     ...(secrets.length > 0 && { secrets }),
   };
@@ -71,20 +75,26 @@ export function approvalAfterRun(before: SavedApproval | null, run: EndedRun): S
 /** Returns the approved steps that are still to be taken, and would give their node the very definition that was approved. */
 function untouchedSteps(
   { approval, isForThisCheckout }: SavedApproval,
-  desired: ClusterJson,
-  { nodes, planForNow, planForWindow }: WaitingWork,
-): ApprovedStep[] {
-  const stepsNow = planForNow.waves.flatMap(wave => wave.steps);
+  { desired, world, work, isDraining }: EndedRun,
+): readonly ApprovedStep[] {
+  if (work === null && isDraining && isForThisCheckout) return approval.steps;
+
+  const stepsOf = (plan?: Plan): Step[] => plan?.waves.flatMap(wave => wave.steps) ?? [];
   // No approval lists these steps, so a scheduled run would take them from a commit that is deployed only in part.
-  const hasUnlistedChange = stepsNow.some(({ action }) => action === 'filter' || action === 'volume');
+  const hasUnlistedChange = stepsOf(work?.planForNow).some(({ action }) => action === 'filter' || action === 'volume');
   if (!isForThisCheckout && hasUnlistedChange) return [];
 
-  const openPlaces = new Set(
-    [...nodes, ...stepsNow, ...planForWindow.waves.flatMap(wave => wave.steps)].map(placeKeyOf),
+  // No plan has the steps of a machine that is away.
+  const planned = [...(work?.nodes ?? []), ...stepsOf(work?.planForNow), ...stepsOf(work?.planForWindow)];
+  const openPlaces = new Set(planned.map(placeKeyOf));
+  const isOpen = (step: ApprovedStep): boolean =>
+    openPlaces.has(placeKeyOf(step)) || world.hosts[step.host ?? '']?.known === false;
+  const isSame = (step: ApprovedStep): boolean =>
+    isForThisCheckout || (step.service !== null && isForDeclaredDefinition(desired, step));
+
+  // A release changes on all nodes or on none.
+  const isReleaseTouched = approval.steps.some(
+    step => (step.action === 'upgrade' || step.action === 'downgrade') && !isSame(step),
   );
-  return approval.steps.filter(
-    step =>
-      openPlaces.has(placeKeyOf(step)) &&
-      (isForThisCheckout || (step.service !== null && isForDeclaredDefinition(desired, step))),
-  );
+  return isReleaseTouched ? [] : approval.steps.filter(step => isOpen(step) && isSame(step));
 }

@@ -1,5 +1,7 @@
 /** Puts into words what is due. */
+
 import { FREEZE } from '#compiler/contract/restart-window.ts';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { localTimeText, type Opening, weeklyWindowOf } from '../../base/window-times.ts';
@@ -58,6 +60,8 @@ function causeText(hindrance: Hindrance): string {
       return 'Too few FE machines have answered to tell.';
     case 'other-commit':
       return 'The last approval was for another commit, so this one needs a deploy.';
+    case 'further-secret':
+      return `The secret in ${joinWithAnd(hindrance.variables)} has changed since the approval, so it needs a new deploy.`;
     case 'further-step':
       return `The scheduled run would be refused, because it would also have to ${stepTitle(hindrance.step)}.`;
     default:

@@ -30,6 +30,8 @@ export interface SavedApproval {
 export type Hindrance =
   | { readonly kind: 'freeze' | 'no-approval' | 'other-commit' | 'unread' }
   | { readonly kind: 'held'; readonly run: UnfinishedRun }
+  /** The restarts would change the secret in these variables, which the approval does not name. */
+  | { readonly kind: 'further-secret'; readonly variables: readonly string[] }
   /** The run would first have to take this step, and would be refused as a whole. */
   | { readonly kind: 'further-step'; readonly step: ApprovedStep };
 
@@ -50,6 +52,8 @@ export interface DueFacts {
   readonly world: World;
   /** null if no approval is in force. */
   readonly saved: SavedApproval | null | 'unread';
+  /** The variables whose value differs from the secret of a waiting node. */
+  readonly changedSecrets: readonly string[];
   readonly nowMs: number;
 }
 
@@ -75,7 +79,7 @@ export const openingForWork = ({ window, planForWindow }: WaitingWork, fromMs: n
 /** Plans the scheduled run, so that "approved" is a prediction of what that run does. */
 function approvalOfWork(
   { window, nodes, planForWindow }: WaitingWork,
-  { desired, world, saved }: DueFacts,
+  { desired, world, saved, changedSecrets }: DueFacts,
 ): Pick<Due, 'approvedPlaces' | 'hindrance'> {
   const hinderedBy = (hindrance: Hindrance) => ({ approvedPlaces: new Set<string>(), hindrance });
   if (window === FREEZE) return hinderedBy({ kind: 'freeze' });
@@ -85,6 +89,9 @@ function approvalOfWork(
   if (saved === 'unread') return hinderedBy({ kind: 'unread' });
   if (saved === null) return hinderedBy({ kind: 'no-approval' });
   if (!saved.isForThisCheckout) return hinderedBy({ kind: 'other-commit' });
+
+  const variables = changedSecrets.filter(variable => saved.approval.secrets?.includes(variable) !== true);
+  if (variables.length > 0) return hinderedBy({ kind: 'further-secret', variables });
 
   const scheduled = makePlan(desired, world, {
     ...FULL_DEPLOY,

@@ -88,7 +88,7 @@ export function checkSecretsLetFrontendsLead(
 
 async function readNodeSecrets(desired: ClusterJson, machines: ClusterMachines, world: World): Promise<void> {
   const view = readOnlyView(desired, world);
-  const keeping = [...view.frontends, ...view.backends].filter(node => keepsItsSecrets(view, node));
+  const keeping = [...view.frontends, ...view.backends].filter(keepsItsSecrets);
   machines.nodeSecrets.keepFilesOf(keeping.map(({ key }) => key));
 
   const hostsWithSecrets = desired.hosts.filter(
@@ -142,7 +142,14 @@ function waitingSecretProblem(variables: readonly string[]): Refusal[] {
   if (variables.length === 0) return [];
 
   const message = `The new secret in ${joinWithAnd(variables)} waits with settings that are not deployed yet, because they may work only together.`;
-  return [planProblem('E_SECRET_WAITS', null, message, way`The node gets both from the ${DEPLOY} that restarts it.`)];
+  return [
+    planProblem(
+      'E_SECRET_WAITS',
+      null,
+      message,
+      way`${DEPLOY}: the node gets both when a deploy or its scheduled run restarts it.`,
+    ),
+  ];
 }
 
 /** Refuses a run that has both new and replaced values. Only a person knows whether they belong together. */

@@ -32,6 +32,9 @@ export async function findScheduledWork(input: RunInput, env: ProcessEnvironment
     if (!(await isForThisCheckout(options, record)))
       return idle('the waiting steps were approved for another commit. This commit needs a deploy of its own.');
 
+    if (Date.now() < Date.parse(record.waiting_steps.opens))
+      return idle('the waiting steps were announced for a later window.');
+
     const unfinished = runThatHoldsSchedule(options.desired.cluster, { hosts });
     if (unfinished !== undefined) return idle(`${unfinished.statement} ${SCHEDULE_IS_HELD} ${unfinished.hint}`);
 

@@ -1,5 +1,6 @@
 /** Reads and writes the approval of the steps that wait for the restart window, and gives the report what is due. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { FREEZE } from '#compiler/contract/restart-window.ts';
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
@@ -59,7 +60,8 @@ export async function settleRestartWindow(run: Run): Promise<void> {
 
   const isPlanOpen = !changesCluster(options) && state.plan?.problems.length === 0;
   const work = findWaitingWork(cluster, isPlanOpen ? (state.plan?.worldAfter ?? world) : world);
-  const secrets = work !== null && mayApprove(options) ? await offerForApproval(run, work) : null;
+  const secrets = work === null ? null : await secretsInWindow(run, work);
+  if (work !== null && secrets !== null && mayApprove(options)) offerForApproval(run, work, secrets);
 
   const ending = changesCluster(options) ? endingOf(run, secrets) : null;
   if (ending?.kind === 'approves' && work !== null && secrets !== null) {
@@ -72,7 +74,16 @@ export async function settleRestartWindow(run: Run): Promise<void> {
   if (work === null) return;
 
   const saved = left === undefined ? await readOrUnread(run, work) : left;
-  showDue(run, whatIsDue(work, { desired: cluster, world, saved, nowMs: Date.now() }));
+  showDue(
+    run,
+    whatIsDue(work, {
+      desired: cluster,
+      world,
+      saved,
+      changedSecrets: secrets?.ofNodes.changed ?? [],
+      nowMs: Date.now(),
+    }),
+  );
 }
 
 async function readOrUnread({ options, machines }: Run, { window }: WaitingWork): Promise<DueFacts['saved']> {
@@ -110,10 +121,13 @@ async function leaveApproval(
   work: WaitingWork | null,
 ): Promise<SavedApproval | null> {
   const { options, machines, state } = run;
+  const { world } = state;
+  if (world === null) return null;
+
   const before = await readSavedApproval(options, machines);
   const isDraining = state.findings.some(({ kind }) => kind === 'draining');
   const desired = options.desired.cluster;
-  const after = approvalAfterRun(before, { desired, ending, work, isDraining, nowMs: Date.now() });
+  const after = approvalAfterRun(before, { desired, world, ending, work, isDraining, nowMs: Date.now() });
   if (after === before) return before;
 
   await writeWindowRecord(options, machines, after);
@@ -158,13 +172,21 @@ async function endApprovalAfterCancel({ options, machines, state }: Run, world: 
   updateRunState(state, { notes: [isHeld ? SCHEDULE_IS_HELD : needsDeploy] });
 }
 
-/** Lets the plan's approval cover the window's steps, and warns of them. Returns how they change secrets. */
-async function offerForApproval({ options, machines, state }: Run, work: WaitingWork): Promise<RunSecrets | null> {
-  const { cluster } = options.desired;
+/** Returns how the steps of the window change secrets; null if no such step can be approved. */
+async function secretsInWindow({ options, machines }: Run, work: WaitingWork): Promise<RunSecrets | null> {
   const { window, planForNow, planForWindow } = work;
   if (window === FREEZE || stepsToApprove(planForWindow).length === 0) return null;
 
-  const secrets = await compareSecrets(options, machines, planForNow.worldAfter, planForWindow);
+  return compareSecrets(options, machines, planForNow.worldAfter, planForWindow);
+}
+
+/** Lets the plan's approval cover the window's steps, and warns of them. */
+function offerForApproval(
+  { options, state }: Run,
+  { planForNow, planForWindow }: WaitingWork,
+  secrets: RunSecrets,
+): void {
+  const { cluster } = options.desired;
   const { changed } = secrets.ofNodes;
   const notes = [
     ...rolloutDangers(cluster, planForNow.worldAfter, planForWindow.waves),
@@ -174,7 +196,6 @@ async function offerForApproval({ options, machines, state }: Run, work: Waiting
     approvalForWindow: approvalForPlan(cluster, planForWindow, approvableSecrets(secrets)),
     notes,
   });
-  return secrets;
 }
 
 /**
@@ -184,7 +205,8 @@ async function offerForApproval({ options, machines, state }: Run, work: Waiting
 function showDue({ options, state }: Run, due: Due): void {
   const { mode, request } = options;
   const { kind, watchesDrift } = VERB_DESCRIPTIONS[mode];
-  const listsSteps = request.intent === 'converge' && (state.postponed.some(isWaitForWindow) || hasBegun(state));
+  const leavesSteps = state.postponed.some(isWaitForWindow) || hasBegun(state) || options.windowUse === 'only-waiting';
+  const listsSteps = request.intent === 'converge' && leavesSteps;
 
   const others = state.postponed.filter(change => !isWaitForWindow(change));
   const isNew = ({ code, host }: PostponedChange): boolean =>
@@ -205,7 +227,7 @@ function showDue({ options, state }: Run, due: Due): void {
   else if (!listsSteps || waits.length === 0) updateRunState(state, { advice: [...state.advice, dueSummary(due)] });
 }
 
-/** Call this under the locks. A person may have cancelled a run, or stopped a node, since the scheduled run has begun. */
+/** Call this under the locks. A person may have cancelled a run, stopped a node or deployed since the scheduled run has begun. */
 export async function checkScheduleIsNotHeld({ options, machines, state }: Run): Promise<Problem | null> {
   if (options.windowUse !== 'only-waiting' || state.world === null) return null;
 
@@ -213,19 +235,24 @@ export async function checkScheduleIsNotHeld({ options, machines, state }: Run):
   if (unfinished !== undefined)
     return planProblem('E_NOT_APPROVED', null, `${unfinished.statement} ${SCHEDULE_IS_HELD}`, unfinished);
 
-  if ((await readApprovalRecord(options, machines)) !== null) return null;
-  return planProblem('E_NOT_APPROVED', null, 'Another run has just ended the approval of the waiting steps.', APPROVE);
+  const record = await readApprovalRecord(options, machines);
+  if (isDeepStrictEqual(record?.waiting_steps.approval, options.approval)) return null;
+  return planProblem(
+    'E_NOT_APPROVED',
+    null,
+    'Another run has just ended or replaced the approval of the waiting steps.',
+    APPROVE,
+  );
 }
 
 /** Call this before the first step. Returns the refusal of a deploy that would leave unapproved steps for the window. */
-export async function checkWaitingStepsAreApproved({ options, machines, state }: Run): Promise<Problem | null> {
+export async function checkWaitingStepsAreApproved(run: Run): Promise<Problem | null> {
+  const { options, state } = run;
   if (options.approval === null || !mayApprove(options) || state.plan === null) return null;
 
   const work = findWaitingWork(options.desired.cluster, state.plan.worldAfter);
-  if (work === null || work.window === FREEZE) return null;
-
-  const secrets = await compareSecrets(options, machines, work.planForNow.worldAfter, work.planForWindow);
-  return checkWorkIsApproved(options, work, secrets);
+  const secrets = work && (await secretsInWindow(run, work));
+  return work && secrets && checkWorkIsApproved(options, work, secrets);
 }
 
 function checkWorkIsApproved(options: RunOptions, { planForWindow }: WaitingWork, secrets: RunSecrets): Problem | null {

@@ -2,6 +2,8 @@
  * cluster.yaml may be ahead of the machines for weeks. This file says what each node shall run meanwhile. The run reads the
  * clock, and tells the planner only whether the restart window is closed.
  */
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { FREEZE } from '#compiler/contract/restart-window.ts';
 import type { Deviation, DeviationKind } from '../../verify/deviation.ts';
 import { isAboutHostOf } from '../../verify/deviation.ts';
 import {
@@ -16,9 +18,12 @@ import {
   isContainerUpToDate,
   isFrontend,
   observedReleases,
+  staleFiles,
 } from '../../world/cluster-view.ts';
 import { memoize } from '../../world/memoize.ts';
-import { isAnswering, isDownOrDead } from '../../world/nodes/node-state.ts';
+import { isAnswering, isCrashLooping, isDownOrDead } from '../../world/nodes/node-state.ts';
+import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
+import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { confPath } from '../../world/settings/live-changes.ts';
 
@@ -36,13 +41,20 @@ const hasReleaseChangeBegun = memoize(({ desired, frontends, backends }: Cluster
 export const mayReleaseChangeWait = (view: ClusterView): boolean =>
   view.desired.restart_window !== undefined && !hasReleaseChangeBegun(view);
 
+/** Whether no FE leads, because too many followers crash. Another release may be the cure, and no client is left to spare. */
+function areFollowersCrashing(view: ClusterView): boolean {
+  const crashing = view.frontends.filter(node => votesByMetadata(node) && isCrashLooping(node));
+  return view.rows === null && crashing.length > 0 && !canElectLeaderWithout(view, crashing);
+}
+
 /**
  * Whether all nodes keep their release in this run. A release change begins only in the window, and only in a deploy that
  * has every machine. Then it goes on at any hour, forward or back.
  */
 export const releaseChangeWaits = memoize((view: ClusterView): boolean => {
   const { desired, world, request, frontends, backends } = view;
-  if (request.isWindowClosed === true) return !hasReleaseChangeBegun(view);
+  const isEmergency = desired.restart_window !== FREEZE && areFollowersCrashing(view);
+  if (request.isWindowClosed === true && !isEmergency) return !hasReleaseChangeBegun(view);
 
   const hasWholeCluster =
     request.hosts === null &&
@@ -64,16 +76,18 @@ export function waitsForWindow(view: ClusterView, node: FeNode | BeNode): boolea
 }
 
 /**
- * Whether the node keeps its secrets for as long as it keeps its container. Any setting or variable that it still lacks may
- * belong to a secret, as a key id does. A release or an amount of memory does not.
+ * Whether the node keeps its secrets for as long as it keeps its container. Any setting, variable or mounted file that it still
+ * lacks may belong to a secret, as a key id does. A release or an amount of memory, which are in the env files, does not.
  */
-export function keepsItsSecrets({ world }: ClusterView, node: ClusterNode): boolean {
-  const path = confPath(node.host, node.service.name);
-  const hasDeclaredSettings =
-    path !== '' &&
-    world.change_texts_by_conf?.[`${node.host.address}/${path}`] === undefined &&
-    world.definition_changes_by_node?.[node.key] === undefined;
-  return !isContainerUpToDate(node) && !hasDeclaredSettings;
+export function keepsItsSecrets(node: ClusterNode): boolean {
+  const { host, service, machine } = node;
+  if (isContainerUpToDate(node)) return false;
+  if (machine === null || confPath(host, service.name) === '') return true;
+
+  const stalePaths = staleFiles(host, machine);
+  const mayBelongToSecret = ({ path, service: reader }: CompiledHost['files'][number]): boolean =>
+    path === 'docker-compose.yml' || (reader === service.name && path !== `${service.name}.env`);
+  return host.files.some(file => stalePaths.includes(file.path) && mayBelongToSecret(file));
 }
 
 /** Deviations that only say that a node still awaits its restart or its removal. */

@@ -125,7 +125,7 @@ export const refuseLeaderlessReleaseRule: Rule = view => {
   if (node === undefined || canElectLeaderWithout(view, stuck)) return null;
   if (node.container === null) return refuseIfAnyProblems([impossibleRepair(view, node, release)]);
 
-  const message = `No FE leads, and ${node.key} keeps crashing with ${release}. The change to ${view.desired.version} waits for the restart window.`;
+  const message = `No FE leads, and ${node.key} keeps crashing with ${release}. The change to ${view.desired.version} has to wait.`;
   const advice = anyOf(way`If that release is the cure, run ${IGNORE_WINDOW}.`, DIAGNOSE);
   return refuseWithNodeProblem(node, 'E_NO_LEADER', message, advice);
 };
