@@ -41,6 +41,8 @@ export interface ClusterState {
   readonly databases?: Readonly<Record<string, Readonly<Record<string, WrittenTable>>>>;
   /** How many replicas a client wants of the table with nearly all tablets. */
   readonly replication_num?: number;
+  /** The most replicas that the main table has had by the number of machines alone. */
+  readonly most_replicas_by_machines?: number;
   readonly prepared?: readonly PreparedTransaction[];
   /** Places for backups. */
   readonly repositories?: readonly Repository[];

@@ -65,6 +65,8 @@ export function moveTablets(state: ClusterState, config: FeConfig, repaired: rea
 function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
   const counts = new Map(state.backends.map(be => [be.id, be.tablets]));
   const hosts = state.backends.filter(holdsReplicas);
+  const byMachines = Math.min(3, countMachines(hosts));
+  const { most_replicas_by_machines: mostSoFar = 0 } = state;
   if (cloning(config) && hosts.length > 0) {
     const leaving = state.backends.filter(be => be.tablets > 0 && (be.gone || (be.decommissioned && be.alive)));
     const wanted = total * Math.min(state.replication_num ?? 3, countMachines(hosts));
@@ -81,10 +83,13 @@ function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
       move(counts, [be], hosts, Math.min(movesPerRound, be.tablets - stay));
     }
     const missing = wanted - [...counts.values()].reduce((a, b) => a + b, 0);
-    place(counts, hosts, sum(state.backends) === 0 ? missing : Math.min(missing, movesPerRound));
+    // No real table asks for more replicas because a machine has joined, so this one must not lack them meanwhile.
+    const isNew = sum(state.backends) === 0 || (state.replication_num === undefined && byMachines > mostSoFar);
+    place(counts, hosts, isNew ? missing : Math.min(missing, movesPerRound));
     if (balances(config)) balance(counts, hosts);
   }
-  return { ...state, backends: state.backends.map(be => ({ ...be, tablets: counts.get(be.id) ?? be.tablets })) };
+  const backends = state.backends.map(be => ({ ...be, tablets: counts.get(be.id) ?? be.tablets }));
+  return { ...state, backends, most_replicas_by_machines: Math.max(mostSoFar, byMachines) };
 }
 
 /** Counts the tables of clients whose only replica is on this dead BE. Nobody can copy them, so its drain never ends. */
