@@ -15,6 +15,7 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'ALTER STORAGE VOLUME … COMMENT = …, SET (…)': OBJECT_STORAGE,
   'ALTER PIPE … RETRY ALL': 'no real cluster has had a pipe',
   'ALTER TABLE … AUTO_INCREMENT = …': RECOVERY,
+  'SELECT @@system_time_zone': 'a transcript has its answer only beside other columns',
   'SELECT COALESCE(MAX(…), 0) AS highest FROM …': RECOVERY,
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
   'SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs': OBJECT_STORAGE,

@@ -190,6 +190,8 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
     },
   ],
   [/^SELECT 1$/, site => query(site, () => [{ 1: '1' }])],
+  [/^SELECT @@system_time_zone$/, () => [{ '@@system_time_zone': 'Etc/UTC' }]],
+  [/^SHOW PROC '\/transactions'$/, () => []],
   [/^SHOW PROCESSLIST$/, () => [{ User: 'root' }]],
   [/^SHOW PROPERTY FOR /, () => [{ Key: 'max_user_connections', Value: '1024' }]],
   [/^SHOW FRONTENDS$/, site => fromLeader(site, () => frontendRows(site))],
