@@ -253,8 +253,11 @@ function parseVariables(assignments: readonly string[], lineNumber: number): Pla
   const variables = assignments.map(assignment => {
     const [, name, value = ''] = /^([^=]+?)\s*=\s*(.*)$/.exec(assignment) ?? [];
     if (name === undefined) throw lineError(lineNumber, 'has a variable that is not `name=value`');
-    return [name, parseIniValue(value)];
+    return [name, parseIniValue(value)] as const;
   });
+
+  const repeated = variables.find(([name], index) => variables.findIndex(([other]) => other === name) < index);
+  if (repeated !== undefined) throw lineError(lineNumber, `sets ${repeated[0]} twice. Delete the wrong one`);
   return Object.fromEntries(variables);
 }
 

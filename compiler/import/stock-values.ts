@@ -121,9 +121,13 @@ function withStockMemLimit(entry: PlainMapping): AnnotatedHost {
   }
 
   const key = entry['be'] === 'none' ? 'cn' : 'be';
+  const tooMuch = `Beside a heap of ${STOCK_FE_HEAP}, that exceeds a machine below 80 GiB, which a deploy refuses: lower \`${key}.mem_limit\` there.`;
   return {
     entry: hasNodesOf(entry, 'fe') ? { ...entry, [key]: { ...backends[0], mem_limit: STOCK_MEM_LIMIT } } : entry,
-    notes: [assumed(`memory limit, a ${key.toUpperCase()} gets StarRocks' ${STOCK_MEM_LIMIT}`, `${key}.mem_limit`)],
+    notes: [
+      assumed(`memory limit, a ${key.toUpperCase()} gets StarRocks' ${STOCK_MEM_LIMIT}`, `${key}.mem_limit`),
+      ...(hasNodesOf(entry, 'fe') ? [tooMuch] : []),
+    ],
   };
 }
 

@@ -141,7 +141,8 @@ function dropRefusedSettings(
 
     if (addresses.length > 0) {
       const setting = `${refused?.parentKey}.${refused?.name}`;
-      notes.push(`Not imported: ${setting} of ${abbreviateList(addresses, 3)}. ${error.message}`);
+      const consequence = error.code === 'E_TIME_ZONE' ? ` Without it, the nodes run in UTC. ${error.hint}` : '';
+      notes.push(`Not imported: ${setting} of ${abbreviateList(addresses, 3)}. ${error.message}${consequence}`);
     }
     remainingEntries = results.map(({ remainingEntry }) => remainingEntry);
   }

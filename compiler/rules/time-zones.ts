@@ -118,8 +118,11 @@ function whyOffsetIsRefused(zone: string, letters: string | undefined, sign: str
 /** Whether the compiler refuses this value of `TZ`. */
 export const isRefusedZone = (zone: string): boolean => whyZoneIsRefused(zone) !== undefined;
 
-/** Java calls a zone that it knows only by its offset `GMT+08:00`, which means the opposite in `TZ`. */
+/** Java calls a zone that it knows only by its offset `GMT+08:00`, which means the opposite in `TZ`. `Etc/GMT-8` is that zone too. */
 export function zoneNameOfJavaZone(zone: string): string {
+  const [, westSign, size] = /^Etc\/GMT([+-])(\d\d?)$/.exec(zone) ?? [];
+  if (size !== undefined) return ZONES_BY_OFFSET[`${westSign === '-' ? '+' : '-'}${size}`] ?? zone;
+
   const [, sign, hours, minutes] = /^GMT([+-])0?(\d\d?):(\d\d)$/.exec(zone) ?? [];
   return ZONES_BY_OFFSET[`${sign}${hours}${minutes === '00' ? '' : `:${minutes}`}`] ?? zone;
 }

@@ -515,6 +515,7 @@ describe('a value that a node has from its machine', () => {
     ['a link', 'Asia/Shanghai', { timeZone: 'Asia/Shanghai' }, ['Asia/Shanghai', 'Asia/Shanghai']],
     ['a copied file', 'Asia/Shanghai', {}, ['Asia/Shanghai', 'Asia/Shanghai']],
     ['a zone without a name', 'GMT+08:00', {}, ['Asia/Shanghai', 'Asia/Shanghai']],
+    ['a link to an offset', 'Etc/GMT-8', { timeZone: 'Etc/GMT-8' }, ['Asia/Shanghai', 'Asia/Shanghai']],
     ['a variable', 'Asia/Tokyo', { env: { TZ: 'Asia/Tokyo' }, timeZone: 'UTC' }, ['Asia/Tokyo', 'Asia/Tokyo']],
     ['another zone in Java', 'Asia/Tokyo', { timeZone: 'Etc/UTC' }, ['Asia/Tokyo', undefined]],
     ['UTC', 'Etc/UTC', { timeZone: 'Etc/UTC' }, [undefined, undefined]],
@@ -536,6 +537,9 @@ describe('a value that a node has from its machine', () => {
   test("is the share that a BE has of its container's memory", () => {
     const limited = container({ ...node('be').container, memory_limit_bytes: 10 * GIB });
     expect(importOne('UTC', {}, { container: limited }).host.be.mem_limit).toBe('9216M');
+
+    const larger = container({ ...node('be').container, memory_limit_bytes: 4096 * GIB });
+    expect(importOne('UTC', {}, { container: larger }).host.be.mem_limit).toBe('90%');
   });
 
   test("is named if StarRocks' defaults exceed the machine, and lowered for a node that restarts anyway", () => {

@@ -17,11 +17,13 @@ const LEAST_BE_PERCENT = 10;
 export function importedMemLimit(limit: string, node: RunningNode | undefined, source: HostImportContext): string {
   const { machine, inventory, release, addNote } = source;
   const containerBytes = node?.container?.memory_limit_bytes;
-  if (containerBytes !== undefined) return memLimitOfContainer(limit, containerBytes);
+  const machineBytes = inventory?.memory_bytes ?? Number.POSITIVE_INFINITY;
+  // StarRocks takes its share of the smaller of the two.
+  if (containerBytes !== undefined && containerBytes < machineBytes) return memLimitOfContainer(limit, containerBytes);
 
   const fe = inventory?.nodes.find(({ kind }) => kind === 'fe');
   const heapBytes = ((fe && importedJvmOptions(fe, release))?.heapMib ?? 0) * mebibyte;
-  const heapPercent = (100 * heapBytes) / (inventory?.memory_bytes ?? Number.POSITIVE_INFINITY);
+  const heapPercent = (100 * heapBytes) / machineBytes;
   const exceedsMachine = heapPercent + (parsePercentage(limit) ?? 0) > 100;
   if (node === undefined || !exceedsMachine) return limit;
 

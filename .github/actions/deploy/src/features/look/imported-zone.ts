@@ -31,19 +31,22 @@ export function importedTimeZone(
   if (known === undefined && !UTC.test(zone))
     addNote(`nodes whose time zone is not known get ${zone}, which is that of an FE`);
   if (UTC.test(zone)) return undefined;
-  return kind === 'be' && zone === seen ? zone : zoneNameOfJavaZone(zone);
+  return kind === 'be' && zone === seen && !zone.startsWith('Etc/') ? zone : zoneNameOfJavaZone(zone);
 }
 
 /** Whether the zone comes from something that the import keeps: a variable, a mount, a JVM option or a custom image. */
-function bringsItsZoneAlong({ container, confText }: RunningNode): boolean {
+function bringsItsZoneAlong({ kind, container, confText }: RunningNode): boolean {
   if (container === null) return false;
 
   const { env, image, mount_sources_by_target: mounts } = container;
   if (env['TZ'] !== undefined) return !isRefusedZone(env['TZ']);
 
+  // The import keeps neither the image nor the mounts of a compute node.
+  if (kind === 'cn') return false;
+
   const isCustomImage = isPinnedImage(image) && !/^starrocks\/(fe|be|cn)-ubuntu:/.test(image);
   const mountsZone = '/etc/localtime' in mounts || '/etc/timezone' in mounts;
-  return isCustomImage || mountsZone || /^[^#\n]*-Duser\.timezone=/m.test(confText ?? '');
+  return isCustomImage || mountsZone || (kind === 'fe' && /^[^#\n]*-Duser\.timezone=/m.test(confText ?? ''));
 }
 
 /** Whether the name of an image has an exact release or a digest. The import leaves out any other. */
@@ -53,6 +56,9 @@ export const isPinnedImage = (image: string): boolean => /:\d+\.\d+\.\d+|@sha256
 function zoneOfProcess({ container, env, timeZone }: RunningNode): string | undefined {
   const variable = env['TZ']?.replace(/^:?(.*\/zoneinfo\/)?/, '');
   if (variable !== undefined && !variable.startsWith('/')) return variable || 'UTC';
+
+  // The link in such a container still names the zone of the image.
+  if (container !== null && '/etc/localtime' in container.mount_sources_by_target) return undefined;
 
   // A machine may have a copy of the zone's file, which has no name.
   return timeZone ?? (container === null ? undefined : 'UTC');

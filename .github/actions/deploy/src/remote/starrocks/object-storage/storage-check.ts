@@ -149,11 +149,14 @@ async function atEitherAddress<T extends object>(
   key: BucketKey,
   attempt: (address: string) => Promise<Refusal | T>,
 ): Promise<T> {
-  const [byPath = '', byName] = bucketUrls(service.endpoint, parseS3Location(settings.location).bucket);
+  const { bucket } = parseS3Location(settings.location);
+  const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
 
+  // No wildcard certificate covers a name with dots, so the style that StarRocks takes for it is not certain.
+  const lacksCertificate = service.endpoint.protocol === 'https:' && bucket.includes('.');
   const declaredStyle = settings.properties[PATH_STYLE];
   // An IP address has no names below it, so StarRocks asks it by path in any case.
-  if (declaredStyle !== undefined && byName !== undefined) {
+  if (declaredStyle !== undefined && byName !== undefined && !lacksCertificate) {
     return inDeclaredStyle({ byPath, byName, declaredStyle, key }, async address => {
       const result = await attempt(address);
       if (isRefusal(result)) throw errorOfRefusal(service, settings, key, result);
