@@ -42,7 +42,7 @@ describeInLab('a cluster that grows from one machine to three', () => {
   });
 
   it('the deploy raises the plain tables, and ends with 2 and statements for the colocated ones', async () => {
-    cluster.declare({ defaults, more: { default_replication_num: 3 } });
+    cluster.declare({ defaults, more: { default_replication_num: 3, allow_outage: true } });
     const { code, screen } = await runIn(cluster.project, 'deploy', '--yes');
     expect(code, screen).toBe(2);
     for (const table of ['sales.customers', 'sales.orders']) {

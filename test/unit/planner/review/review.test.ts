@@ -192,7 +192,8 @@ describe('a plan review', () => {
   it('warns that a higher default copies the existing tables', () => {
     const one = yaml(three, 'default_replication_num: 1\n');
     const warning = expect.stringContaining('gives the existing tables 3 replicas');
-    expect(reviewChange(sides(one, yaml(three))).dangers).toContainEqual(warning);
+    expect(reviewChange(sides(one, yaml(three, 'allow_outage: true\n'))).dangers).toContainEqual(warning);
+    expect(reviewChange(sides(one, yaml(three))).dangers.join()).toContain('loads into the others would fail');
     expect(reviewChange(sides(yaml(three), one)).dangers).not.toContainEqual(warning);
   });
 

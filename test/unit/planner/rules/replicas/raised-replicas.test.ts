@@ -41,7 +41,9 @@ function growing(tables: readonly TableReplication[], freeGib = 90): World {
   return { ...withTables(world, ...tables), replica_raise: 'due' };
 }
 
-const raisesOf = (world: World, desired = three): string[] =>
+const allowing = { ...three, allow_outage: true };
+
+const raisesOf = (world: World, desired = allowing): string[] =>
   plannedSteps(desired, world).flatMap(({ action, reason }) => (action === 'replicate' ? reason : []));
 
 describe('a cluster that grows from one machine to three', () => {
@@ -52,10 +54,25 @@ describe('a cluster that grows from one machine to three', () => {
       tableWith('shop.by_day', 1, { kind: 'view' }),
       tableWith('shop.parts', 1, { colocation_group: { name: 'parts', table_count: 1 } }),
     ]);
-    const actions = plannedSteps(three, world).map(({ action }) => action);
+    const actions = plannedSteps(allowing, world).map(({ action }) => action);
 
     expect(raisesOf(world)).toEqual(['3 replicas for shop.notes, shop.orders']);
     expect(actions.indexOf('replicate')).toBeGreaterThan(actions.lastIndexOf('add'));
+  });
+
+  it('fails no load unless cluster.yaml allows an outage, and then warns of it', () => {
+    const single = growing([tableWith('shop.notes', 1)]);
+    expect(raisesOf(single, three)).toEqual([]);
+    expect(raisesOf(growing([tableWith('shop.notes', 2)]), three)).toEqual(['3 replicas for shop.notes']);
+    expect(replicaDangers(readOnlyView(allowing, single), plannedSteps(allowing, single)).join()).toContain(
+      'Loads into',
+    );
+  });
+
+  it('leaves a table alone that had fewer replicas than the others', () => {
+    expect(raisesOf(growing([tableWith('shop.orders', 2), tableWith('shop.scratch', 1)]))).toEqual([
+      '3 replicas for shop.orders',
+    ]);
   });
 
   it('raises only the tables for which the smallest machine has room', () => {

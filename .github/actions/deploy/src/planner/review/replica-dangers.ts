@@ -11,6 +11,7 @@ export function replicaDangers(view: ClusterView, steps: readonly Step[]): strin
   return [
     ...(stopsBackends ? [...unreadReplicas(view), ...singleReplicas(view), ...narrowedWaves(view)] : []),
     ...newLabels(view, steps),
+    ...loadsDuringCopies(view, steps),
     ...spreadSingleReplicas(view, steps),
   ];
 }
@@ -33,6 +34,11 @@ function narrowedWaves(view: ClusterView): string[] {
     ? []
     : [['Fewer BEs may stop together than `max_unavailable` allows.', ...advice].join(' ')];
 }
+
+const loadsDuringCopies = ({ desired }: ClusterView, steps: readonly Step[]): string[] =>
+  desired.allow_outage && steps.some(({ action }) => action === 'replicate')
+    ? ['Loads into a raised table fail until StarRocks has copied a majority of its replicas.']
+    : [];
 
 /** The line that a cluster of one machine needs is easily left in the file when the cluster grows. */
 function spreadSingleReplicas({ desired, rows, backends }: ClusterView, steps: readonly Step[]): string[] {

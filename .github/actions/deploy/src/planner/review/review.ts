@@ -275,11 +275,20 @@ const refusalHeadline = ([first, ...others]: readonly Problem[]): string =>
   `would be refused: ${first?.message.replace(/\.$/, '')}${others.length === 0 ? '' : `, and ${others.length} more`}`;
 
 /** A review cannot see the tables, so it names none. */
-function raisedDefaultWarning(base: ClusterJson | null, { default_replication_num: replicas }: ClusterJson): string[] {
+function raisedDefaultWarning(
+  base: ClusterJson | null,
+  { default_replication_num: replicas, allow_outage }: ClusterJson,
+): string[] {
   if (base === null || base.default_replication_num >= replicas) return [];
 
+  const failsLoads = base.default_replication_num <= replicas / 2;
+  if (failsLoads && !allow_outage)
+    return [
+      `Only new tables get ${replicas} replicas, because loads into the others would fail during the copies. The deploy prints their statements, or raises them with \`allow_outage: true\`.`,
+    ];
+
   return [
-    `The deploy gives the existing tables ${replicas} replicas where the disks have room, and prints the statements for the rest.`,
+    `The deploy gives the existing tables ${replicas} replicas where the disks have room, and prints the statements for the rest.${failsLoads ? ' Loads into a table fail during its copies.' : ''}`,
   ];
 }
 

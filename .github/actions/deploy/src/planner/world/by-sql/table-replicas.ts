@@ -48,7 +48,16 @@ function tablesToRaise({ desired, world, backends }: ClusterView): TableReplicat
   const machines = [...groupBy(serving, ({ host }) => host.address).values()];
   if (!world.table_replication.known || machines.length < replicas) return [];
 
-  const candidates = tablesBelowDefaultReplicas(desired, world.table_replication.value)
+  // A table that had fewer replicas than the others has them on purpose.
+  const below = tablesBelowDefaultReplicas(desired, world.table_replication.value);
+  const oldCount = below.reduce((most, { fewest_replicas }) => Math.max(most, fewest_replicas), 0);
+
+  // A write needs a majority of the new count at once, so loads fail until the copies are there (PartitionInfo.getQuorumNum).
+  const keepsWriteQuorum = oldCount > replicas / 2;
+  if (!keepsWriteQuorum && !desired.allow_outage) return [];
+
+  const candidates = below
+    .filter(({ fewest_replicas }) => fewest_replicas === oldCount)
     .filter(({ kind, colocation_group }) => kind !== 'view' && colocation_group === null)
     .toSorted((a, b) => (a.bytes ?? 0) - (b.bytes ?? 0));
 
