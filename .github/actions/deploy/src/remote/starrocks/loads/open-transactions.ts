@@ -9,6 +9,10 @@ import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
 /** Nobody has to wait for a committed transaction: its replicas are already chosen, and a majority of them is enough. */
 const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
 
+/** On object storage, each compaction is a transaction too. StarRocks repeats one that a restart ends. */
+const isOpenLoad = (row: SqlRow): boolean =>
+  UNCOMMITTED.has(row['TransactionStatus'] ?? '') && row['LoadJobSourceType'] !== 'LAKE_COMPACTION';
+
 export const showRunningTransactionsStatement = ({ id }: Database): string =>
   `SHOW PROC '/transactions/${sanitizeNumericId(id)}/running'`;
 
@@ -25,7 +29,7 @@ export async function readOpenTransactions(
   for (const database of databases ?? (await listDatabasesWithTransactions(sql))) {
     // The database may have been dropped in the meantime.
     const rows = await sql.query(showRunningTransactionsStatement(database)).catch(emptyRowsOnNotFoundError);
-    for (const row of rows) if (UNCOMMITTED.has(row['TransactionStatus'] ?? '')) open.push({ database, row });
+    for (const row of rows) if (isOpenLoad(row)) open.push({ database, row });
   }
   if (open.length === 0) return [];
 

@@ -32,8 +32,6 @@ const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
   ['load', /^starrocks_fe_job\{(?=.*type="(?:BROKER|SPARK)")(?=.*state="(?:ETL|LOADING)").*\} (\d+)/],
 ];
 
-const RUNNING_INSERTS = /^starrocks_fe_job\{(?=.*type="INSERT")(?=.*state="LOADING").*\} [1-9]/m;
-
 const METRICS_BYTES = 16 * 2 ** 20;
 
 /** Counts running jobs. Unknown if none is found, and the leader did not report every kind. */
@@ -51,9 +49,8 @@ export async function observeRunningJobs(
     reading.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
     queryFeOrFailureReason(leader, options, countRunningBackups),
   ]);
-  const parts = [mapKnown(metrics, countJobsInMetrics), backups];
-  if (metrics.known && RUNNING_INSERTS.test(metrics.value))
-    parts.push(await queryFeOrFailureReason(leader, options, countLongLoads));
+  const longLoads = await queryFeOrFailureReason(leader, options, countLongLoads);
+  const parts = [mapKnown(metrics, countJobsInMetrics), backups, longLoads];
 
   const jobs = new Map(parts.flatMap(part => (part.known ? [...part.value] : [])));
   return parts.find(part => !part.known && jobs.size === 0) ?? knownValue(jobs);
@@ -70,7 +67,7 @@ export function countJobsInMetrics(metrics: string): RunningJobs {
   return counts;
 }
 
-/** Counts the loads that have already run for longer than a node takes to stop, such as a large INSERT. */
+/** Counts the loads that have already run for longer than a node takes to stop, such as a large INSERT or Stream Load. */
 export async function countLongLoads(sql: SqlConnection): Promise<RunningJobs> {
   const open = await readOpenTransactions(sql, null);
   const count = open.filter(({ is_prepared, age_seconds }) => !is_prepared && age_seconds > BE_STOP_SECONDS).length;
