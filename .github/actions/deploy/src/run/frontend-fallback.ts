@@ -2,14 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { lastStarRocksError, withoutLogPrefix } from '../diagnose/logs.ts';
-import { runningLeader } from '../planner/rules/restarts/leader-first.ts';
+import { provenLeader, runningLeader } from '../planner/rules/restarts/leader-first.ts';
 import { fallbackSteps, leaderDigestToKeep, REVERT_DEFINITION } from '../planner/rules/settings/fallback.ts';
 import { waitUntil } from '../planner/rules/wait-limit.ts';
 import { buildView, type ClusterView, type FeNode, initialRunProgress } from '../planner/world/cluster-view.ts';
 import { frontendsThatExited } from '../planner/world/nodes/exited-frontends.ts';
 import { isServing } from '../planner/world/nodes/node-state.ts';
+import { canElectLeaderWithout } from '../planner/world/nodes/quorum.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { planProblem } from '../planner/world/refusal.ts';
+import { confPath } from '../planner/world/settings/live-changes.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ConvergeResult } from './converge.ts';
@@ -45,7 +47,7 @@ export class FrontendFallback {
   announce(steps: readonly Step[], view: ClusterView): void {
     this.#view = view;
     const redefinesFrontend = steps.some(({ operations }) => operations.some(activatesFrontend));
-    if (redefinesFrontend && runningLeader(view) !== null) this.#led = view;
+    if (redefinesFrontend && provenLeader(view) !== null) this.#led = view;
   }
 
   /** Returns a fleet whose machines keep the FE definitions that it replaces. That is no part of an approved plan. */
@@ -68,12 +70,14 @@ export class FrontendFallback {
 
     const lastView = viewOf(led, result.world);
     const hasKeptLeader = processOfLeader(lastView) === processOfLeader(led);
-    if (hasKeptLeader || frontendsThatExited(lastView, led).length === 0) return result;
+    const exited = frontendsThatExited(lastView, led);
+    if (hasKeptLeader || (exited.length === 0 && !changesConfOfOnlyFollower(led))) return result;
 
     // A deploy may end while a leader is about to exit, or after a failed handover, before the others have tried to lead.
     const stepsIn = (view: ClusterView): Step[] => fallbackSteps(view, led, this.#fleet.lockedHosts);
     const hasWaited = result.problems.some(({ step }) => step === 'wait') && runningLeader(lastView) === null;
-    const view = hasWaited ? lastView : await this.#awaitLeader(lastView, [], polled => stepsIn(polled).length > 0);
+    const isSettled = hasWaited && canElectLeaderWithout(lastView, exited);
+    const view = isSettled ? lastView : await this.#awaitLeader(lastView, [], polled => stepsIn(polled).length > 0);
 
     const steps = stepsIn(view);
     if (steps.length === 0 || this.#options.signal.aborted) return { ...result, world: view.world };
@@ -117,8 +121,11 @@ export class FrontendFallback {
 
     const view = restored.length === 0 ? started : await this.#awaitLeader(started, restored);
     const ended = { ...result, world: view.world, records: [...result.records, ...records] };
-    const leader = runningLeader(view);
-    if (restored.length === 0 || leader === null) return { ...ended, problems: [...result.problems, ...failures] };
+    if (restored.length === 0) return { ...ended, problems: [...result.problems, ...failures] };
+
+    const leader = provenLeader(view);
+    if (leader === null)
+      return { ...ended, problems: [fallbackProblem(restored, null, lastErrors), ...result.problems, ...failures] };
 
     await recordFallback([...new Set(restored.map(({ service }) => service.digest))]);
     // The wait for a leader is over, and its advice is outdated.
@@ -161,6 +168,15 @@ export class FrontendFallback {
 const activatesFrontend = (operation: Operation): operation is Extract<Operation, { readonly kind: 'activate' }> =>
   operation.kind === 'activate' && operation.service === 'starrocks-fe';
 
+/** Among several followers, the rollout outlasts a leader that is about to exit. A single one is back before that. */
+function changesConfOfOnlyFollower({ frontends, world }: ClusterView): boolean {
+  const [follower, ...others] = frontends.filter(({ service }) => service.role === 'follower');
+  if (follower === undefined || others.length > 0) return false;
+
+  const { host, service } = follower;
+  return world.change_texts_by_conf?.[`${host.address}/${confPath(host, service.name)}`] !== undefined;
+}
+
 /** Tells one process of a leader from the next; null if no FE leads. */
 function processOfLeader(view: ClusterView): string | null {
   const leader = runningLeader(view);
@@ -170,9 +186,10 @@ function processOfLeader(view: ClusterView): string | null {
 const viewOf = ({ desired, request }: ClusterView, world: World): ClusterView =>
   buildView({ desired, request, world, progress: initialRunProgress(world) });
 
-function fallbackProblem(restored: readonly FeNode[], leader: FeNode, detail: readonly string[]): Problem {
+function fallbackProblem(restored: readonly FeNode[], leader: FeNode | null, detail: readonly string[]): Problem {
   const hosts = joinWithAnd(restored.map(({ host }) => host.address));
-  const message = `No FE could lead with the new definition, so this run put the earlier one back on ${hosts}. The FE on ${leader.host.address} leads now.`;
+  const state = leader === null ? 'No FE leads yet.' : `The FE on ${leader.host.address} leads now.`;
+  const message = `No FE could lead with the new definition, so this run put the earlier one back on ${hosts}. ${state}`;
   return {
     ...planProblem('E_CANNOT_LEAD', null, message, REVERT_DEFINITION),
     detail,

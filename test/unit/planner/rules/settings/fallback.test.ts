@@ -4,7 +4,8 @@ import { lastStarRocksError } from '#deploy/diagnose/logs.ts';
 import { fallbackSteps, leaderDigestToKeep } from '#deploy/planner/rules/settings/fallback.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { withContainer } from '../../plan/worlds.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
+import { silent, withContainer } from '../../plan/worlds.ts';
 import { three } from '../../review/sides.ts';
 import { Compiled } from '../../world/compiled.ts';
 
@@ -30,6 +31,21 @@ describe("the machine keeps an FE's definition", () => {
     expect(digestsFor(declared)).toEqual([null, null, null]);
   });
 
+  it('not while the leader may be about to exit once more', () => {
+    const world = withContainer(changed.runningAs(before), LEADER, 'starrocks-fe', { restarts: 6, health: 'starting' });
+    expect(digestsFor(changed, world)).toEqual([null, null, null]);
+  });
+
+  it('not if the change adds a master key, without which no FE could lead afterwards', () => {
+    const keyed = new Compiled('defaults: { fe_secrets: { default_master_key: KEY } }\n');
+    const seen = keyed.runningAs(before);
+    expect(digestsFor(keyed, { ...seen, ...diffSettingsAgainstMachines(keyed.desired, seen) })).toEqual([
+      null,
+      null,
+      null,
+    ]);
+  });
+
   it('not if a person has made its container', () => {
     const world = withContainer(changed.runningAs(before), SECOND, 'starrocks-fe', { is_adopted: true });
     expect(digestsFor(changed, world)).toEqual([LED_DIGEST, null, LED_DIGEST]);
@@ -40,8 +56,10 @@ describe('the followers fall back', () => {
   const withLeader = changed.runningAs(before);
   const withoutLeader: World = { ...withLeader, cluster: unknownWithReason('no FE leads') };
 
+  const restartedOnce = (world: World, host: string): World =>
+    withContainer(world, host, 'starrocks-fe', { restarts: 1 });
   const exited = (world: World, ...hosts: string[]): World =>
-    hosts.reduce((soFar, host) => withContainer(soFar, host, 'starrocks-fe', { restarts: 1 }), world);
+    hosts.reduce((soFar, host) => silent(restartedOnce(soFar, host), `${host}/starrocks-fe`), world);
 
   function hostsIn(world: World, { led = withLeader, locked = three as readonly string[] } = {}): (string | null)[] {
     const viewOf = (seen: World) => readOnlyView(changed.desired.cluster, seen);
@@ -54,6 +72,10 @@ describe('the followers fall back', () => {
 
   it('not while a leader that the run cannot see may have a quorum', () => {
     expect(hostsIn(exited(withoutLeader, SECOND))).toEqual([]);
+  });
+
+  it('not if the FEs that have exited answer again', () => {
+    expect(hostsIn([SECOND, THIRD].reduce(restartedOnce, withoutLeader))).toEqual([]);
   });
 
   it('not for exits from before the last leader', () => {

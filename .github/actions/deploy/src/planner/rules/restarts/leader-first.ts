@@ -1,7 +1,7 @@
 import { anyOf, command, singleWay, way } from '#compiler/health/way-out.ts';
 import { allFrontends, type ClusterView, type FeNode } from '../../world/cluster-view.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
-import { isDown } from '../../world/nodes/node-state.ts';
+import { isBetweenExits, isCrashLooping, isDown, wasRestartedOften } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import type { Operation } from '../../world/operation.ts';
 import { placeOfNode, stopProblem } from '../../world/refusal.ts';
@@ -19,6 +19,14 @@ import { nodeStep, restartOperation, stopOperation } from '../step-builders.ts';
 /** Returns the leader if it runs; null if there is none, or if cluster.yaml and its history do not name it. */
 export const runningLeader = (view: ClusterView): FeNode | null =>
   allFrontends(view).find(node => node.host.address === view.rows?.leader && !isDown(node)) ?? null;
+
+/** Like `runningLeader`, but null while the FEs keep exiting: an FE answers as the leader before it compares its settings. */
+export function provenLeader(view: ClusterView): FeNode | null {
+  const leader = runningLeader(view);
+  if (leader === null || !wasRestartedOften(leader)) return leader;
+
+  return isBetweenExits(leader) || view.frontends.some(isCrashLooping) ? null : leader;
+}
 
 /** Returns the leader if it has no majority without this FE, however healthy the others are; otherwise null. */
 export function leaderThatNeeds(view: ClusterView, node: FeNode): FeNode | null {

@@ -10,12 +10,12 @@ import {
   isSelectedAndReachable,
   runsDeclaredContainer,
 } from '../../world/cluster-view.ts';
-import { isCrashLooping, isDown } from '../../world/nodes/node-state.ts';
+import { isDown } from '../../world/nodes/node-state.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { LEADER_SETTINGS, type LeaderSetting } from '../../world/settings/leader-settings.ts';
 import type { LeaderSettingsOfFrontend } from '../../world/world.ts';
-import { runningLeader } from '../restarts/leader-first.ts';
+import { provenLeader, runningLeader } from '../restarts/leader-first.ts';
 
 type Variables = ReadonlyMap<string, string>;
 
@@ -111,9 +111,8 @@ const areDifferent = (a: Value, b: Value): boolean => (a === UNREAD || b === UNR
 /** Returns the value of the metadata; undefined without a leader, so that nothing blocks the revert of a wrong value. */
 function fixedValueOf(comparison: Comparison): Value | undefined {
   const { view } = comparison;
-  const leader = runningLeader(view);
-  // An FE answers as the leader for a moment before it compares.
-  if (leader === null || isCrashLooping(leader)) return undefined;
+  const leader = provenLeader(view);
+  if (leader === null) return undefined;
 
   const ofLeader = presentValueOf(comparison, leader);
   if (ofLeader !== undefined) return ofLeader;

@@ -10,10 +10,12 @@ import { type ClusterView, type FeNode, isSelectedAndReachable } from '../../wor
 import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';
 import { formerAddress } from '../../world/machines/moved-machines.ts';
 import { frontendsThatExited } from '../../world/nodes/exited-frontends.ts';
-import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
+import { isAnswering } from '../../world/nodes/node-state.ts';
+import { canElectLeaderWithout, quorumOf } from '../../world/nodes/quorum.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
+import { LEADER_SETTINGS } from '../../world/settings/leader-settings.ts';
 import type { Step } from '../../world/step.ts';
-import { runningLeader } from '../restarts/leader-first.ts';
+import { provenLeader, runningLeader } from '../restarts/leader-first.ts';
 import { nodeStep } from '../step-builders.ts';
 
 /**
@@ -26,7 +28,12 @@ export function leaderDigestToKeep(view: ClusterView, node: FeNode): string | nu
 
   const isMoving = pendingDataMoves(service, machine).length + foldersMovedByHand(node).length > 0;
   if (isMoving || formerAddress(node) !== null) return null;
-  return runningLeader(view)?.container?.digest ?? null;
+
+  // The metadata keeps a setting that a leader has added, and every later leader needs it.
+  const { declared, installed } = view.world.leader_settings_by_fe?.[node.host.address] ?? {};
+  if (LEADER_SETTINGS.some(({ name, canBeAdded }) => canBeAdded && declared?.[name] && !installed?.[name])) return null;
+
+  return provenLeader(view)?.container?.digest ?? null;
 }
 
 /**
@@ -37,7 +44,10 @@ export function leaderDigestToKeep(view: ClusterView, node: FeNode): string | nu
 export function fallbackSteps(view: ClusterView, led: ClusterView, lockedHosts: ReadonlySet<string>): Step[] {
   const leader_digest = runningLeader(led)?.container?.digest;
   if (leader_digest === undefined || runningLeader(view) !== null) return [];
-  if (canElectLeaderWithout(view, frontendsThatExited(view, led))) return [];
+
+  // An FE that has exited once and answers again may well vote for a leader.
+  const stillOut = frontendsThatExited(view, led).filter(node => !isAnswering(node));
+  if (quorumOf(view).source === 'roles' || canElectLeaderWithout(view, stillOut)) return [];
 
   const isInReach = ({ host, container }: FeNode): boolean => container !== null && lockedHosts.has(host.address);
   const outOfReach = [...view.frontends.filter(node => !isInReach(node)), ...view.leavingFrontends];

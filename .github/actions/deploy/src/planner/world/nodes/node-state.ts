@@ -252,6 +252,10 @@ export const describeContainer = ({ container }: Pick<ObservedNode, 'container'>
 export const wasRestartedOften = ({ container }: Pick<ObservedNode, 'container'>): boolean =>
   (container?.restarts ?? 0) >= MANY_RESTARTS;
 
+/** Whether Docker has started the node again and again, and the last start has not passed a health check yet. */
+export const isBetweenExits = (node: Pick<ObservedNode, 'container'>): boolean =>
+  wasRestartedOften(node) && node.container?.health === 'starting';
+
 /**
  * An answer outranks a stopped container: the node is asked later than its machine, and a person may have made its
  * container.
