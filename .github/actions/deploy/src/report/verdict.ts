@@ -57,8 +57,8 @@ export function hasChanges(report: RunReport): boolean {
   if (outcome === 'changed' || wouldDeploySomeHostsOnly(report)) return true;
 
   const hasError = findings.some(({ severity }) => severity === 'error');
-  const hasOnlyPostponedChanges =
-    (waiting.length > 0 || findings.some(needsDecision)) && steps.length === 0 && !hasError;
+  const needsPerson = findings.some(finding => needsDecision(finding) || finding.kind === 'backup-roles-missing');
+  const hasOnlyPostponedChanges = (waiting.length > 0 || needsPerson) && steps.length === 0 && !hasError;
   return outcome === 'differs' && !hasOnlyPostponedChanges;
 }
 

@@ -1,6 +1,4 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import { DeployError } from '../../base/error.ts';
-import { canCopyTablesWithout, describeMissingBackupRoles } from '../../planner/world/by-sql/backup-roles.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -37,6 +35,7 @@ import {
 } from './starrocks/copy-database.ts';
 import { DatabaseNotCopiedError, lastBackupJob, readDataTableNames } from './starrocks/snapshot-job.ts';
 import { cleanUpKilledTestRestores, testRestoreBackup } from './test-restore.ts';
+import { checkRolesOfUser } from './user-roles.ts';
 
 /**
  * Backs up the cluster into the bucket that cluster.yaml names: the databases, the FE metadata, and the users, grants
@@ -90,17 +89,6 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
 
   const newHeadline = await backUpAgain(run, jobContext);
   return { headline: newHeadline || headline };
-}
-
-/** @throws DeployError E_SQL_PRIVILEGE, also in a dry run, if the deploy user could not copy all tables */
-function checkRolesOfUser({ options, access, notes }: BackupOrRestoreRun): void {
-  const { user } = options.desired.cluster;
-  const { missingRoles } = access.cluster;
-  if (user === undefined || missingRoles === undefined) return;
-
-  const { message, hint } = describeMissingBackupRoles(user, missingRoles);
-  if (!canCopyTablesWithout(missingRoles)) throw new DeployError({ code: 'E_SQL_PRIVILEGE', message, hint });
-  notes.push(`${message} ${hint}`);
 }
 
 /** Ends a dry run: reports what a backup would do. */

@@ -30,6 +30,7 @@ import {
   samplePartitionCandidates,
   withTestRestoreDatabase,
 } from './starrocks/test-restore-data.ts';
+import { checkRolesOfUser } from './user-roles.ts';
 
 /** Test-restores the newest backup, without making a new one. */
 export function runTestRestore(options: RunOptions, overrides?: BackupRunTestOverrides): Promise<RunReport> {
@@ -44,6 +45,8 @@ export function runTestRestore(options: RunOptions, overrides?: BackupRunTestOve
 
 async function chooseAndProve(run: BackupOrRestoreRun): Promise<RunConclusion> {
   await run.access.observe();
+  checkRolesOfUser(run);
+
   const backup = chooseBackupToProve(await run.backups(), run.options.desired.cluster.backup?.databases);
   const { name } = backup;
 
