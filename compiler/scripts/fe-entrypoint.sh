@@ -445,7 +445,7 @@ is_below_its_disk() { [[ -s $META.place && $(meta_place) == ?*"$(<"$META.place")
 reserve_room_for_metadata() {
   local conf=$ROOT/fe/conf/fe.conf kib
   [[ -n ${SHARES_DISK:-} ]] || return 0
-  if grep -q '^storage_usage_hard_limit_' "$conf"; then return 0; fi
+  if grep -Eq '^storage_(usage_hard_limit|flood_stage)_' "$conf"; then return 0; fi
   kib=$(df -Pk "$META" 2>/dev/null | { read -r _ && read -r _ size _ && echo "$size"; }) || return 0
   [[ $kib =~ ^[0-9]+$ ]] && ((kib < 160 * 1024 * 1024)) || return 0
   printf '\nstorage_usage_hard_limit_percent = 25\nstorage_usage_hard_limit_reserve_bytes = %s\n' $((8 << 30)) >>"$conf"

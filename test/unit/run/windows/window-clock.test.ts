@@ -12,7 +12,13 @@ const large = (each: HostSketch = {}, policy: Partial<ClusterJson> = {}): Cluste
   );
 
 function beginsAt(minute: number, desired: ClusterJson): boolean {
-  const options = { mode: 'deploy', desired: { cluster: desired }, request: everything, windowUse: 'only-waiting' };
+  const options = {
+    mode: 'deploy',
+    desired: { cluster: desired },
+    request: everything,
+    approval: null,
+    windowUse: 'only-waiting',
+  };
   const nowMs = Date.UTC(2027, 0, 5, 2, minute);
   return withWindowDecided(options as RunOptions, becomes(desired, large()), nowMs).request.isWindowClosed !== true;
 }

@@ -36,7 +36,7 @@ export function describeNodeChange(view: ClusterView, node: ClusterNode): string
 const WRAPPER_SCRIPT = /^run\/bin\/(with-secrets|as-user|with-names)\.sh$/;
 
 /** Names the changed settings if all are known, or else why this version restarts the node, or else the changed files. */
-function describeFileChanges({ world }: ClusterView, { host, service, machine }: ClusterNode): string | undefined {
+function describeFileChanges({ world }: ClusterView, { key, host, service, machine }: ClusterNode): string | undefined {
   const isNewWrapper = (path: string): boolean => WRAPPER_SCRIPT.test(path) && machine?.file_hashes[path] === undefined;
   const stalePaths = new Set(machine === null ? [] : staleFiles(host, machine).filter(path => !isNewWrapper(path)));
   const changedPaths = host.files
@@ -52,7 +52,10 @@ function describeFileChanges({ world }: ClusterView, { host, service, machine }:
   const forcedReasons = forcedRestartReasons(service.name);
   if (forcedReasons.length > 0) return forcedReasons.join(', ');
 
-  if (changedPaths.length === 0) return undefined;
+  const hasOnlyUnreadChanges = world.change_texts_by_conf !== undefined && textsCoverAllFiles;
+  const hasOtherReason = (world.definition_changes_by_node?.[key] ?? world.memory_changes_by_node?.[key]) !== undefined;
+  if (changedPaths.length === 0 || (hasOnlyUnreadChanges && hasOtherReason)) return undefined;
+
   return `${changedPaths.join(', ')} ${changedPaths.length === 1 ? 'differs' : 'differ'}`;
 }
 
