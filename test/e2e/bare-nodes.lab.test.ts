@@ -15,6 +15,9 @@ const version = storyRelease();
 const ZONE = 'Asia/Shanghai';
 const FOLDERS = { fe: 'meta_dir = /data/fe', be: 'storage_root_path = /data/be' };
 
+/** The JVM fails on the container's view of the cgroups, which does not have its own. */
+const OUTSIDE_ITS_CGROUP = 'JDK_JAVA_OPTIONS=-XX:-UseContainerSupport';
+
 /** What the compiler writes for every container: where the node is, and how a deploy drops it. */
 const OF_THE_CONTAINER =
   /^(priority_networks|meta_dir|storage_root_path|spill_local_storage_dir|sys_log_to_console|drop_backend_after_decommission|default_replication_num)$/;
@@ -50,7 +53,7 @@ describeInLab("a cluster without containers, in Shanghai's time zone and with St
       `${run} --pid host --entrypoint sleep ${imageOf(kind, version)} 86400 &&
       docker exec old-${kind} bash -c "${prepare}" &&
       pid=$(docker inspect --format '{{.State.Pid}}' old-${kind}) &&
-      { setsid nsenter -t $pid -m env -i $(tr '\\0' ' ' </proc/$pid/environ) ${start} --logconsole </dev/null >/proc/$pid/fd/1 2>&1 &
+      { setsid nsenter -t $pid -m env -i $(tr '\\0' ' ' </proc/$pid/environ) ${OUTSIDE_ITS_CGROUP} ${start} --logconsole </dev/null >/proc/$pid/fd/1 2>&1 &
         echo $! >/run/bare-${kind}.pid; }`,
     );
   };
