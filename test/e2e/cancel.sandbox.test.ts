@@ -167,7 +167,7 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     expect(log).toContain('# #[stop-commands]t');
     const commands = log.split(/\r?\n/).filter(line => line.trimStart().startsWith('::') || line.includes('##['));
     // Our own annotations may contain it, because the runner ignores commands after the first `::`.
-    expect(commands.filter(line => !/^::(error|warning) title=|^::error::sandbox: /.test(line))).toEqual(
+    expect(commands.filter(line => !/^::(error|warning) title=|^::error::sandbox[: ]/.test(line))).toEqual(
       commands.filter(line => line.startsWith('::add-mask::')),
     );
   });
