@@ -85,6 +85,12 @@ describe('the last event of a week', () => {
     expect((await touchedIn(...approved, night())).sort()).toEqual(['10.0.0.2/starrocks-fe', '10.0.0.3/starrocks-fe']);
   });
 
+  it('a night starts no node after a finished `stop`', async () => {
+    expect(await touchedIn(commit('all BEs'), deploy('noon'), { kind: 'stop', host: 1, cut: null }, night())).toEqual(
+      [],
+    );
+  });
+
   it('a narrow deploy says which approval it ends', async () => {
     const { screen } = await lastOf(commit('all BEs'), deploy('noon'), commit('one BE', 1), deploy('noon', 0));
     expect(screen).toContain('This run ends the approval for 1 node');

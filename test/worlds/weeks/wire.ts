@@ -40,6 +40,10 @@ export const slowHash = (value: string, salt: string): string => `${salt}-${valu
 export async function openMachineSession(connection: unknown, host: CompiledHost, context: MachineSessionContext) {
   const session = await openSessionAtSite(connection, host, context);
 
+  // Records are told apart by their time, and no real run gets this far in the millisecond of its start.
+  const stage = currentStage();
+  stage.site = { ...stage.site, nowMs: stage.site.nowMs + 1 };
+
   const run: MachineSession['run'] = async (operation, ...rest) => {
     const { site } = currentStage();
     const node = site.nodes.find(
