@@ -100,7 +100,7 @@ export const DISK_FULL: HealthCheck<'be'> = {
   code: 'D_STORAGE_DISK',
   healthyStateText: 'room for its data',
   failsWhen:
-    'when a data disk reaches the `storage_flood_stage_…` limits of the BE, or the `storage_usage_hard_limit_…` limits of the leader: by default 95 % full and less than 100 GiB free',
+    'when a data disk reaches the `storage_flood_stage_…` limits of the BE, or the `storage_usage_hard_limit_…` limits of the leader: by default 95 % full and less than 100 GiB free, or less than 8 GiB on a small disk with metadata',
   whyItMatters: 'StarRocks refuses every load into a table with a replica there.',
   advice: MAKE_ROOM,
   settingDefaults: FLOOD_STAGE,
