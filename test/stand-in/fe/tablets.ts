@@ -70,7 +70,10 @@ function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
   if (cloning(config) && hosts.length > 0) {
     const leaving = state.backends.filter(be => be.tablets > 0 && (be.gone || (be.decommissioned && be.alive)));
     const wanted = total * Math.min(state.replication_num ?? 3, countMachines(hosts));
-    if (state.replication_num !== undefined) forget(counts, [...leaving, ...hosts], sum(state.backends) - wanted);
+    // A BE that is down for a moment keeps its replicas, so those of the others are no surplus.
+    const keepers = state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned);
+    const kept = total * Math.min(state.replication_num ?? 3, countMachines(keepers));
+    if (state.replication_num !== undefined) forget(counts, [...leaving, ...hosts], sum(state.backends) - kept);
     // StarRocks lowers the replicas of its own tables to the BEs that stay (getSystemTableExpectedReplicationNum).
     else if (!hasShop)
       forget(
