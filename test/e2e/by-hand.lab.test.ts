@@ -9,7 +9,7 @@ import { byHand, mounted } from './by-hand.ts';
 import { column } from './cluster.ts';
 import { withoutFirewallLine } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
-import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
+import { imported, notesOnStockConf } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { OLDEST_RELEASE, storyRelease } from './played-releases.ts';
 
@@ -66,7 +66,7 @@ describeInLab('a cluster of three machines that was made by hand', () => {
 
     const before = await cluster.containers();
     const { clusterYaml, notes } = await imported(cluster, lab.knownHosts);
-    expect(notes).toEqual(NOTES_ON_STOCK_CONF);
+    expect(notes).toEqual(notesOnStockConf(version));
     // The image sets it, not a person.
     expect(clusterYaml).not.toContain('STANDIN_SPEED');
     const undecided = withoutFirewallLine(clusterYaml).replace('cluster: starrocks', 'cluster: lab');

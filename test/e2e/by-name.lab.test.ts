@@ -8,7 +8,7 @@ import { importProxies, PROXY_PROGRAMS } from '../lab/tool-images.ts';
 import { byHand, mounted } from './by-hand.ts';
 import { becomes, column } from './cluster.ts';
 import { expectWhole } from './first.ts';
-import { imported, NOTES_ON_STOCK_CONF } from './imported.ts';
+import { imported, notesOnStockConf } from './imported.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { storyReleases } from './played-releases.ts';
 import { describeWith } from './with-programs.ts';
@@ -69,7 +69,7 @@ function story(): void {
     const before = await cluster.containers();
     const known = lab.hosts.map(host => `${nameOf(host)} ${host.hostKey}\n`).join('');
     const { clusterYaml, notes } = await imported(cluster, known);
-    expect(notes).toEqual(NOTES_ON_STOCK_CONF);
+    expect(notes).toEqual(notesOnStockConf(version));
     expect(clusterYaml).toContain(`master_host: ${nameOf(first)}\n`);
     yaml = clusterYaml.replace('cluster: starrocks', 'cluster: lab');
     declare(yaml);
