@@ -7,7 +7,7 @@ import { Project } from '../e2e/project.ts';
 import { OVERSIZED_FILES } from '../unit/compiler/front/oversized-files.ts';
 import { manyHosts } from './compile-many.ts';
 
-/** What one run of the program has cost. Other work on the machine changes processor time less than the clock's. */
+/** The cost of one run. We measure processor time, because other work on the machine distorts elapsed time more. */
 interface Cost {
   readonly seconds: number;
   readonly mib: number;

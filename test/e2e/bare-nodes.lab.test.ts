@@ -18,7 +18,7 @@ const FOLDERS = { fe: 'meta_dir = /data/fe', be: 'storage_root_path = /data/be' 
 /** The JVM fails on the container's view of the cgroups, which does not have its own. */
 const OUTSIDE_ITS_CGROUP = 'JDK_JAVA_OPTIONS=-XX:-UseContainerSupport';
 
-/** What the compiler writes for every container: where the node is, and how a deploy drops it. */
+/** Matches the settings that the compiler writes for every container, such as its address and its folders. */
 const OF_THE_CONTAINER =
   /^(priority_networks|meta_dir|storage_root_path|spill_local_storage_dir|sys_log_to_console|drop_backend_after_decommission|default_replication_num)$/;
 

@@ -52,7 +52,7 @@ rm -f /usr/libexec/docker/cli-plugins/docker-compose /usr/lib/docker/cli-plugins
 systemctl daemon-reload
 hash -r; ! command -v dockerd`;
 
-/** What a machine in a user namespace needs to run containers. */
+/** Docker needs this daemon.json to run containers in a user namespace. */
 const OWN_SETTINGS = '{\n  "storage-driver": "vfs",\n  "exec-opts": ["native.cgroupdriver=cgroupfs"]\n}\n';
 
 const ASK_FAR = `nc -w 2 ${FAR} 9010 </dev/null 2>/dev/null || true`;

@@ -14,7 +14,7 @@ export interface Offence {
   readonly why: string;
 }
 
-/** What the people of the week have done so far. */
+/** The judge's record of the operators' actions so far in the week. */
 export interface Ledger {
   readonly commits: readonly Commit[];
   /** For each node, the definition that a deploy of the whole cluster has approved last. */

@@ -50,7 +50,7 @@ export async function authorizeChange(request: ChangeRequest, env: ProcessEnviro
 
   const actor = actorOfAttempt(env);
   const startedBy = (role: string): string => `Started by ${actor || 'an unknown user'}${role}. ${approval}`;
-  // Such a run takes only the steps of an earlier approval, and only in the window. So whoever starts it decides nothing.
+  // The starter needs no approval: the run takes only steps that a person has approved, and only in the window.
   if (request.windowUse === 'only-waiting') return { statement: startedBy(', in place of the schedule'), warnings: [] };
 
   const isApproved = approvers !== null && approvers.length > 0;

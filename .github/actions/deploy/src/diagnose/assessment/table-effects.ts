@@ -33,7 +33,7 @@ export interface Loss {
 
 export type Fate = 'works' | 'may fail' | 'fails';
 
-/** What a statement needs of a tablet. */
+/** A kind of statement, with the replica count and the write quorum by which we judge its tablets. */
 interface Demand {
   readonly access: Access;
   readonly replicas: number;

@@ -4,8 +4,7 @@
  */
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { FREEZE } from '#compiler/contract/restart-window.ts';
-import type { Deviation, DeviationKind } from '../../verify/deviation.ts';
-import { isAboutHostOf } from '../../verify/deviation.ts';
+import { type Deviation, type DeviationKind, isAboutHostOf } from '../../verify/deviation.ts';
 import {
   allBackends,
   allFrontends,
