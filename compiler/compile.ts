@@ -1,6 +1,6 @@
+import { localCommand, localPath } from './base/command-text.ts';
 import type { ClusterJson } from './contract/cluster-json.ts';
 import { readPreviousClusterJson } from './contract/read-cluster-json.ts';
-import { localCommand, localPath } from './diagnostics/command-text.ts';
 import type { Diagnostic } from './diagnostics/diagnostic.ts';
 import { hashDeclaredConfigPerHost } from './emit/declared-digests.ts';
 import { emitCluster } from './emit/emit.ts';

@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { abbreviateList, replaceControlCharacters } from '../diagnostics/message-text.ts';
+import { abbreviateList, replaceControlCharacters } from '../base/message-text.ts';
 import { isFileBrowserFile } from '../emit/git-files.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { isConfFile } from '../emit/service-folders.ts';

@@ -1,5 +1,5 @@
+import { joinWithAnd, maskUrlPasswords, replaceControlCharacters } from '../base/message-text.ts';
 import type { Span } from '../source/node.ts';
-import { joinWithAnd, maskUrlPasswords, replaceControlCharacters } from './message-text.ts';
 
 /** Every code of a diagnostic and its title. E: error, W: warning, N: notice. Never change the meaning of a code. */
 export const DIAGNOSTIC_TITLES = {

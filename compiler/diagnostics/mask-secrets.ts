@@ -4,11 +4,11 @@
  * searches for secrets itself, because a file that is not valid YAML gets no diagnostics about them.
  */
 
+import { maskUrlPasswords } from '../base/message-text.ts';
 import { findAlertmanagerSecret } from '../rules/monitoring.ts';
 import { fileTextHasSecret, holdsSecret } from '../rules/secret-detection.ts';
 import { isPasswordVariable, isSafeVariableName } from '../rules/secret-variables.ts';
 import type { Diagnostic, DiagnosticCode } from './diagnostic.ts';
-import { maskUrlPasswords } from './message-text.ts';
 
 /**
  * A function that returns a line of the file by number (from 1), with `*` in place of everything from its first secret.

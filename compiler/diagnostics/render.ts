@@ -1,3 +1,4 @@
+import { plural, replaceControlCharacters } from '../base/message-text.ts';
 import {
   DIAGNOSTIC_TITLES,
   type Diagnostic,
@@ -5,7 +6,6 @@ import {
   type RelatedSourceLocation,
 } from './diagnostic.ts';
 import { type MaskedLineReader, maskSecrets } from './mask-secrets.ts';
-import { plural, replaceControlCharacters } from './message-text.ts';
 
 type Colour = DiagnosticSeverity | 'frame' | 'strong';
 type Paint = (colour: Colour, text: string) => string;

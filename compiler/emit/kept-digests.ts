@@ -1,5 +1,5 @@
+import { npmCommand } from '../base/command-text.ts';
 import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
-import { npmCommand } from '../diagnostics/command-text.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { canonicalJson, type DeclaredConfigHashByHost } from './declared-digests.ts';
 import { hashEffectiveConfig, isDigestFromV010, type ServiceDigestInputs, serviceDigest } from './service-digest.ts';

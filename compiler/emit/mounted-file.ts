@@ -1,5 +1,5 @@
+import { npmCommand } from '../base/command-text.ts';
 import type { ServiceName } from '../contract/cluster-json.ts';
-import { npmCommand } from '../diagnostics/command-text.ts';
 import type { ContainerFile } from '../model/cluster.ts';
 
 /** A file of a host's folder, and the services that mount it. */

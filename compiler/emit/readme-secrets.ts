@@ -1,4 +1,4 @@
-import { shortCommand } from '../diagnostics/command-text.ts';
+import { shortCommand } from '../base/command-text.ts';
 import type { Cluster, ContainerFile } from '../model/cluster.ts';
 import { markdownCodeSpan } from './escape.ts';
 

@@ -1,7 +1,7 @@
+import { shortCommand } from '../base/command-text.ts';
+import { plural } from '../base/message-text.ts';
 import { hostPort } from '../contract/address.ts';
 import type { MonitoringKind } from '../contract/cluster-json.ts';
-import { shortCommand } from '../diagnostics/command-text.ts';
-import { plural } from '../diagnostics/message-text.ts';
 import { FIREWALL_FILE } from '../firewall/nftables.ts';
 import type { ClientProxy, Cluster, Host, MonitoringSettings } from '../model/cluster.ts';
 import { hasAlertmanagerConfig, monitoringEndpoint } from '../monitoring/containers.ts';

@@ -1,6 +1,6 @@
-import { quoteCommand } from '../diagnostics/command-text.ts';
+import { quoteCommand } from '../base/command-text.ts';
+import { replaceControlCharacters } from '../base/message-text.ts';
 import { maskSecrets } from '../diagnostics/mask-secrets.ts';
-import { replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { isSafeVariableName } from '../rules/secret-variables.ts';
 import { describeCharacter } from '../source/file-characters.ts';
 import { lineNumberAt, type Span } from '../source/node.ts';

@@ -2,8 +2,9 @@
  * Checks that only Prometheus judges, because they need the history of a metric. Commands report a node that is down
  * at once, as a difference from cluster.yaml. The leader's metrics are 0 on all other FEs.
  */
+
+import { anyOf, byHand, command, manualWay, way, worded } from '../base/way-out.ts';
 import { type AlertContext, type HealthCheck, timedOutScrapes } from './health-check.ts';
-import { anyOf, byHand, command, manualWay, way, worded } from './way-out.ts';
 
 const leader = ({ metricSelector }: AlertContext): string => metricSelector('node_info', { type: 'is_master' });
 

@@ -1,5 +1,6 @@
 /** The health checks of BEs and compute nodes. Their metrics are those of StarRocks 3.4 to 4.2 (starrocks_metrics.cpp). */
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../base/known-or-unknown.ts';
+import { anyOf, DEPLOY, manualWay, way, yamlKey, yamlKeyUnder } from '../base/way-out.ts';
 import {
   type AlertContext,
   type FolderDisk,
@@ -12,7 +13,6 @@ import {
   sampleValue,
   warning,
 } from './health-check.ts';
-import { anyOf, DEPLOY, manualWay, way, yamlKey, yamlKeyUnder } from './way-out.ts';
 
 /** Up to this share the data cache may fill a disk. Above it, the cache gives way (disk_high_level of the BE). */
 const FILLING = 0.9;

@@ -1,5 +1,6 @@
 /** The health checks that are about no single kind of node: clocks, mounts, conf files and tablets. */
-import { abbreviateList, plural } from '../diagnostics/message-text.ts';
+import { abbreviateList, plural } from '../base/message-text.ts';
+import { anyOf, byHand, command, DEPLOY, manualWay, phrase, waiting, way, worded, yamlKey } from '../base/way-out.ts';
 import {
   type ClusterFacts,
   failure,
@@ -11,7 +12,6 @@ import {
   type Trouble,
   warning,
 } from './health-check.ts';
-import { anyOf, byHand, command, DEPLOY, manualWay, phrase, waiting, way, worded, yamlKey } from './way-out.ts';
 
 /** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
 export const MAX_CLOCK_DELTA_MS = 5000;

@@ -1,4 +1,6 @@
 /** Docker restarts a node that has crashed, so the node is up again before any other check looks. */
+
+import { anyOf, command, DEPLOY, way, yamlKeyUnder } from '../base/way-out.ts';
 import {
   failure,
   type HealthCheck,
@@ -8,7 +10,6 @@ import {
   timedOutScrapes,
   warning,
 } from './health-check.ts';
-import { anyOf, command, DEPLOY, way, yamlKeyUnder } from './way-out.ts';
 
 /** Fewer restarts are no sign of damage: a leader exits whenever it loses its quorum, or hands over. */
 export const MANY_RESTARTS = 3;

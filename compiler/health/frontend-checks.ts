@@ -2,7 +2,20 @@
  * The health checks of FEs. Their metrics are those of StarRocks 3.4 to 4.2 (MetricRepo.java and
  * PrometheusMetricVisitor.java).
  */
-import { plural } from '../diagnostics/message-text.ts';
+import { plural } from '../base/message-text.ts';
+import {
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  manualWay,
+  singleWay,
+  waiting,
+  way,
+  worded,
+  yamlKey,
+  yamlKeyUnder,
+} from '../base/way-out.ts';
 import {
   DOES_NOT_APPLY,
   failure,
@@ -16,19 +29,6 @@ import {
   type UserConnections,
   warning,
 } from './health-check.ts';
-import {
-  anyOf,
-  byHand,
-  command,
-  DEPLOY,
-  manualWay,
-  singleWay,
-  waiting,
-  way,
-  worded,
-  yamlKey,
-  yamlKeyUnder,
-} from './way-out.ts';
 
 /**
  * Bytes that an FE needs free on the disk of its metadata: the default of FREE_DISK in BDB JE. With less, a running FE

@@ -1,9 +1,9 @@
 /** Defines a health check, and the facts that it may read. */
 
+import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../base/known-or-unknown.ts';
+import type { Advice } from '../base/way-out.ts';
 import type { ServiceName } from '../contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../contract/known-or-unknown.ts';
 import type { StorageModes } from './storage-modes.ts';
-import type { Advice } from './way-out.ts';
 
 /** Stands for a fact that the node does not have, such as the certificate of an FE without TLS. */
 export const DOES_NOT_APPLY = 'does-not-apply';

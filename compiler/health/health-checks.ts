@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, knownValue, NOT_READ } from '../contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, NOT_READ } from '../base/known-or-unknown.ts';
 import { NODE_DOWN_CHECKS, STALLED_WORK_CHECKS } from './alert-only-checks.ts';
 import { BACKEND_CHECKS } from './backend-checks.ts';
 import { CLUSTER_CHECKS } from './cluster-checks.ts';

@@ -1,6 +1,7 @@
 /** The health checks of routine loads and materialized views. */
+
+import { type Advice, manualWay } from '../base/way-out.ts';
 import { type HealthCheck, judgeReading, type StoppedLoad, warning } from './health-check.ts';
-import { type Advice, manualWay } from './way-out.ts';
 
 const LOAD_CHECK_NAME = 'routine-load-paused';
 const VIEW_CHECK_NAME = 'materialized-view-stale';

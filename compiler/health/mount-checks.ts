@@ -1,6 +1,6 @@
-import { joinWithAnd } from '../diagnostics/message-text.ts';
+import { joinWithAnd } from '../base/message-text.ts';
+import { command, manualWay, way } from '../base/way-out.ts';
 import { type HealthCheck, judgeReading, warning } from './health-check.ts';
-import { command, manualWay, way } from './way-out.ts';
 
 const MISSING_MOUNT: HealthCheck<'machine'> = {
   name: 'missing-mount',

@@ -1,6 +1,7 @@
 /** The health checks that only clusters with `shared_data` have. */
+
+import { anyOf, DEPLOY, manualWay, way, yamlKeyUnder } from '../base/way-out.ts';
 import { failure, formatCount, type HealthCheck, judgeReading, sampleValue, warning } from './health-check.ts';
-import { anyOf, DEPLOY, manualWay, way, yamlKeyUnder } from './way-out.ts';
 
 const BUCKET: HealthCheck<'bucket'> = {
   name: 'bucket',

@@ -1,6 +1,7 @@
 /** The health checks for troubles that a manual recovery can leave behind. */
+
+import { anyOf, byHand, command, manualWay, way } from '../base/way-out.ts';
 import { failure, type HealthCheck, judgeReading, type MetricSample, warning } from './health-check.ts';
-import { anyOf, byHand, command, manualWay, way } from './way-out.ts';
 
 const DELETE_AND_RESTART = way`${byHand('other', 'delete the line from `fe_conf`, and from conf/fe/fe.conf on that machine')}. Then run ${command('restart', { service: 'starrocks-fe' })}.`;
 

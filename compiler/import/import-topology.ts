@@ -1,5 +1,5 @@
 import { type Document, isCollection, isScalar, parseDocument, visit } from 'yaml';
-import { abbreviateList } from '../diagnostics/message-text.ts';
+import { abbreviateList } from '../base/message-text.ts';
 import { parseIpAddress } from '../forms/address.ts';
 import { type PlainYamlValue, parseAsSchemaValue, parseScalar } from '../forms/clean-value.ts';
 import { type BePortName, bePortNames, defaultPort, fePortNames } from '../ports/names.ts';

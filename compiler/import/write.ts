@@ -1,8 +1,8 @@
 /** Writes the cluster.yaml for every kind of import: from env files, topologies, inventories and running clusters. */
 
 import { Document, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
+import { abbreviateList, plural, replaceControlCharacters } from '../base/message-text.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
-import { abbreviateList, plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { canonicalJson } from '../emit/declared-digests.ts';
 import { formatClusterYamlWithoutVerifying } from '../forms/format.ts';
 import type { Cluster } from '../model/cluster.ts';

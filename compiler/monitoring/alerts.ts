@@ -1,5 +1,5 @@
+import { npmCommand, withNpmCommands } from '../base/command-text.ts';
 import { backupOverdueSeconds } from '../contract/cluster-json.ts';
-import { npmCommand, withNpmCommands } from '../diagnostics/command-text.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import type { AlertRule } from '../health/health-check.ts';
 import { HEALTH_CHECKS, healthSettingValue, LEADER_SETTING_NAMES } from '../health/health-checks.ts';

@@ -1,7 +1,7 @@
+import { capitalize } from '../base/message-text.ts';
 import type { BeIndex } from '../contract/cluster-json.ts';
 import { jsonArrayField, jsonField } from '../contract/read-cluster-json.ts';
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
-import { capitalize } from '../diagnostics/message-text.ts';
 import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
 import type { Located, Span } from '../source/node.ts';
 import {

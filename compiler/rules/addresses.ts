@@ -1,3 +1,4 @@
+import { quoteCommand } from '../base/command-text.ts';
 import {
   isHostName,
   isHostNameRatherThanIp,
@@ -7,7 +8,6 @@ import {
   shortIpv6,
   splitPort,
 } from '../contract/address.ts';
-import { quoteCommand } from '../diagnostics/command-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { Located, Span } from '../source/node.ts';
 import type { UnvalidatedCluster, UnvalidatedHost } from './unvalidated-cluster.ts';

@@ -1,5 +1,5 @@
+import { joinWithAnd } from '../base/message-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { joinWithAnd } from '../diagnostics/message-text.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/known-settings.ts';

@@ -1,4 +1,4 @@
-import { quoteCommand } from '../diagnostics/command-text.ts';
+import { quoteCommand } from '../base/command-text.ts';
 import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { normalizeValueOfKind, parseBooleanWord } from '../forms/value-kinds.ts';

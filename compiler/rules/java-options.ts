@@ -1,5 +1,5 @@
+import { joinWithAnd } from '../base/message-text.ts';
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
-import { joinWithAnd } from '../diagnostics/message-text.ts';
 import { renderBeConf, renderFeConf, splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { parseAsSchemaValue } from '../forms/clean-value.ts';

@@ -1,6 +1,7 @@
 /* Limits that refuse a file before the rules read it, which would take minutes and gigabytes for such a file. */
+
+import { abbreviateList } from '../base/message-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { abbreviateList } from '../diagnostics/message-text.ts';
 import { knownConfKeys, knownSqlVariables } from '../releases/known-settings.ts';
 import { schemaKeys } from '../schema/keys.ts';
 import { EXPANSION_LIMIT_TEXT, isWithinExpansionLimit, sizeOfNode } from '../source/expansion.ts';

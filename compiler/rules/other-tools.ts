@@ -1,4 +1,4 @@
-import { localCommand, localPath, quoteCommand } from '../diagnostics/command-text.ts';
+import { localCommand, localPath, quoteCommand } from '../base/command-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { childNode, type YamlNode } from '../source/node.ts';
 

@@ -1,4 +1,4 @@
-import { quoteCommand } from '../diagnostics/command-text.ts';
+import { quoteCommand } from '../base/command-text.ts';
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { bePortNames, EPHEMERAL_PORT_RANGE, fePortNames, isEphemeralPort } from '../ports/names.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';

@@ -1,4 +1,4 @@
-import { quoteCommand } from '../diagnostics/command-text.ts';
+import { quoteCommand } from '../base/command-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { HOST_SCHEMA } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';

@@ -2,8 +2,8 @@
  * Recognises the fe.conf settings that describe object storage, and translates them to `shared_data` of cluster.yaml.
  */
 
+import { joinWithAnd, plural } from '../base/message-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { joinWithAnd, plural } from '../diagnostics/message-text.ts';
 import { type PlainYamlValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { s3VolumePropertiesOf } from '../releases/known-settings.ts';
 import { isRelease } from '../releases/release-table.ts';

@@ -1,6 +1,6 @@
+import { plural } from '../base/message-text.ts';
 import { countOfBackends, lacksLabelsForWaves } from '../contract/max-unavailable.ts';
 import type { ClusterYamlFinding, DiagnosticCode } from '../diagnostics/diagnostic.ts';
-import { plural } from '../diagnostics/message-text.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { addressKind, allAddressesValid, hasNoAddressRanges, isMachineAddress } from './addresses.ts';
 import { storageBackendsOfHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';

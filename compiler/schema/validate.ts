@@ -1,6 +1,6 @@
 import type { DefinedError, ValidateFunction } from 'ajv';
+import { capitalize } from '../base/message-text.ts';
 import type { ClusterYamlFinding, DiagnosticCode } from '../diagnostics/diagnostic.ts';
-import { capitalize } from '../diagnostics/message-text.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { isNoneWord } from '../forms/clean-value.ts';
 import { childNode, listItems, type Span, toPlainData, type YamlNode } from '../source/node.ts';

@@ -1,8 +1,8 @@
 /** Names for characters that people cannot see, or mistake for others. */
 
 import { isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
+import { abbreviateList } from '../base/message-text.ts';
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
-import { abbreviateList } from '../diagnostics/message-text.ts';
 import { parseDurationMs } from '../forms/value-kinds.ts';
 import { schemaKeys } from '../schema/keys.ts';
 import type { Span } from './node.ts';

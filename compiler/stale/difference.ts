@@ -1,8 +1,8 @@
 import { createTwoFilesPatch, FILE_HEADERS_ONLY, OMIT_HEADERS } from 'diff';
+import { quoteCommand } from '../base/command-text.ts';
+import { plural, replaceControlCharacters } from '../base/message-text.ts';
 import { generatedHostFolderPath } from '../contract/address.ts';
 import { jsonArrayField, jsonField, parseJson } from '../contract/read-cluster-json.ts';
-import { quoteCommand } from '../diagnostics/command-text.ts';
-import { plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { GIT_FILES, isFileBrowserFile } from '../emit/git-files.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';

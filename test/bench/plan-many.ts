@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { cluster, deployed, emptyWorld, everything, tabletOn } from '../unit/planner/plan/worlds.ts';
 import { seconds, shown } from './median.ts';

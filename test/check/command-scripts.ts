@@ -4,7 +4,7 @@ import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { npmScriptsForCommands } from '#deploy/features/install/owner-files.ts';
 import { code, table } from './markdown-table.ts';
 
-export const SCRIPT_NAMES = 'compiler/diagnostics/script-names.json';
+export const SCRIPT_NAMES = 'compiler/base/script-names.json';
 
 const names = COMMANDS.filter(({ npmScriptDocs }) => npmScriptDocs !== undefined).map(({ name }) => name);
 

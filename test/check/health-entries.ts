@@ -1,4 +1,4 @@
-import { shortCommand } from '#compiler/diagnostics/command-text.ts';
+import { shortCommand } from '#compiler/base/command-text.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { alertNameOf, HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 

@@ -1,4 +1,4 @@
-import type { Remedy } from '#compiler/health/way-out.ts';
+import type { Remedy } from '#compiler/base/way-out.ts';
 import { type ClusterOptions, LAB_DEFAULTS, type Named } from '../e2e/cluster-yaml.ts';
 import { RECOVERY_DEFAULTS } from '../e2e/recovery-commands.ts';
 import { patience } from '../lab/real-images.ts';

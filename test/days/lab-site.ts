@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Remedy, RemedyPlace } from '#compiler/health/way-out.ts';
+import type { Remedy, RemedyPlace } from '#compiler/base/way-out.ts';
 import { VERB_DESCRIPTIONS } from '#deploy/base/verbs.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { outputIn } from '../e2e/command-line.ts';

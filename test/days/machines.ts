@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ManualTask, RemedyPlace } from '#compiler/health/way-out.ts';
+import type { ManualTask, RemedyPlace } from '#compiler/base/way-out.ts';
 import type { WritingClient } from '../e2e/writing-client.ts';
 import { cutOff, must, type Relief, refuseSsh } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';

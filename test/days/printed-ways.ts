@@ -1,6 +1,6 @@
 /** Reads the ways out of a refusal, as a person does who wants the commit deployed in the end. */
 
-import type { Remedy, WayOut } from '#compiler/health/way-out.ts';
+import type { Remedy, WayOut } from '#compiler/base/way-out.ts';
 import type { DraftHost } from '../worlds/declared.ts';
 import type { Command } from '../worlds/operator/site.ts';
 import { type ClusterFile, placesIn, withFieldsOf, withHostAt } from './cluster-file.ts';

@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { query } from '../faults/ask.ts';
 import { program } from '../program.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { checkAsJson } from '#deploy/diagnose/machine-checks.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';

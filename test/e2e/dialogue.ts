@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 
 interface Said {
   readonly code: number | null;

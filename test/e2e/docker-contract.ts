@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { Machine } from './cluster.ts';
 
 /** An image that the machine has. */

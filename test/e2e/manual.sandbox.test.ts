@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { codeOf, manualPage, shBlock, sidesOf } from '../check/examples.ts';
 import { query } from '../faults/ask.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';

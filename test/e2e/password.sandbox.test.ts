@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { program } from '../program.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { codesOf, QUERY_PORT } from './cluster.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { shBlock } from '../check/examples.ts';
 import { query } from '../faults/ask.ts';

@@ -1,4 +1,4 @@
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { must } from './hardship.ts';
 import type { LabHost } from './lab.ts';
 

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { LabHost } from './lab.ts';
 
 /** Ends the hardship. */

@@ -5,7 +5,7 @@ import { chmod, mkdir, mkdtemp, readFile, rm, statfs, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { RECOMMENDED_RELEASE, seriesOf } from '#compiler/releases/release-table.ts';
 import { RECORDED_RELEASE } from '../contract/record.ts';
 import {

@@ -2,7 +2,7 @@
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithCause } from '#compiler/base/known-or-unknown.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { ConditionResult } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { ip, shell } from '../lab/shell.ts';
 import { imageOf, KINDS } from '../lab/starrocks-images.ts';
 import { buildImageTar, buildTar } from '../stand-in/image.ts';

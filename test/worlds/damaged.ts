@@ -1,5 +1,5 @@
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import {
   injectFault,
   possibleFaults,

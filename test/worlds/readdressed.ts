@@ -1,5 +1,5 @@
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { stopped } from '../unit/planner/plan/worlds.ts';

@@ -3,8 +3,8 @@
  * shows less, or has one more fault. It must refuse again.
  */
 import fc from 'fast-check';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';

@@ -1,4 +1,4 @@
-import type { Advice, ManualTask, Remedy, WayOut } from '#compiler/health/way-out.ts';
+import type { Advice, ManualTask, Remedy, WayOut } from '#compiler/base/way-out.ts';
 import { VERB_DESCRIPTIONS } from '#deploy/base/verbs.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 

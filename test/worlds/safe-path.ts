@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
+import { setClusterOfCommands } from '#compiler/base/command-text.ts';
 import { missingSetupSteps, wasClusterSetUp } from '#deploy/action/not-set-up.ts';
 import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
 import { createGitHubClient } from '#deploy/remote/github/client.ts';

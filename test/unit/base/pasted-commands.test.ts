@@ -9,9 +9,9 @@ import {
   setClusterOfCommands,
   spellCommand,
   withClusterInCommands,
-} from '#compiler/diagnostics/command-text.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
-import { command } from '#compiler/health/way-out.ts';
+} from '#compiler/base/command-text.ts';
+import { shellLine } from '#compiler/base/shell-words.ts';
+import { command } from '#compiler/base/way-out.ts';
 import { programOf } from '#deploy/cli/command-line.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { shellOfCall } from '#deploy/cli/program-call.ts';

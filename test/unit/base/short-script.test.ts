@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { minifyScript } from '#deploy/base/shell-text.ts';
 import { OBSERVE_SCRIPT } from '#deploy/remote/machine/observation/observation.ts';
 import { SESSION_SCRIPT } from '#deploy/remote/machine/session/session.ts';

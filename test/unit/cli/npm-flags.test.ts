@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { restoreFlagsSwallowedByNpm } from '#compiler/command/npm-flags.ts';
+import { restoreFlagsSwallowedByNpm } from '#deploy/cli/npm-flags.ts';
 
 /** npm 12 refuses flags that it does not know; older ones keep them for themselves. */
 const keepsFlags = Number.parseInt(execFileSync('npm', ['--version'], { encoding: 'utf8' }), 10) < 12;

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithCause } from '#compiler/base/known-or-unknown.ts';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';

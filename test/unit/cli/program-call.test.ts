@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { npmCommand } from '#compiler/diagnostics/command-text.ts';
+import { npmCommand } from '#compiler/base/command-text.ts';
 import { type ProgramCall, wordsThatStartProgram } from '#deploy/cli/program-call.ts';
 import { installCommand, runInstalled } from './installed.ts';
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { WayOut } from '#compiler/health/way-out.ts';
+import type { WayOut } from '#compiler/base/way-out.ts';
 import { blindSpotsOf } from '../../days/blind-spots.ts';
 import { type ClusterFile, isSwitchedOn, placesIn, SWITCHES } from '../../days/cluster-file.ts';
 import { type Commit, impossibleKeysOf, type Transition, transitionsOf } from '../../days/life.ts';

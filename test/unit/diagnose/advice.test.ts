@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { unknownWithCause } from '#compiler/base/known-or-unknown.ts';
+import type { ManualTask, Remedy } from '#compiler/base/way-out.ts';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
-import type { ManualTask, Remedy } from '#compiler/health/way-out.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { collectNodeEvidence } from '#deploy/diagnose/evidence.ts';

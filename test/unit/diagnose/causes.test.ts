@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import {
   compareUnmanagedContainersWithConfig,
   containerDifferences,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { evaluatePreflight, probesForPreflightChecks } from '#deploy/diagnose/machine-checks.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
 import { makePlan, type ParallelStepWave } from '#deploy/planner/plan/plan.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { assessmentFactsOf } from '#deploy/diagnose/assessment/facts-of-view.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { probesForDiagnosis, probesForServiceLogs } from '#deploy/diagnose/evidence.ts';
 import { BE, desired, FE, healthy, worldWith } from './sick.ts';
 

@@ -1,4 +1,4 @@
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';

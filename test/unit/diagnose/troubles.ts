@@ -1,6 +1,7 @@
 /** Troubles of a simulated cluster, one for each way out that `diagnose` names. */
+
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { auditRecord } from '#deploy/report/audit-record.ts';
 import { cluster, deployed, withContainer, withMachine } from '../planner/plan/worlds.ts';

@@ -1,5 +1,5 @@
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';

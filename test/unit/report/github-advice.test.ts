@@ -1,7 +1,7 @@
 import { Marked } from 'marked';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { quoteCommand, setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
-import { byHand, command, DEPLOY, way, worded, yamlLine } from '#compiler/health/way-out.ts';
+import { quoteCommand, setClusterOfCommands } from '#compiler/base/command-text.ts';
+import { byHand, command, DEPLOY, way, worded, yamlLine } from '#compiler/base/way-out.ts';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import { driftFailures, driftIssueWithAlert } from '#deploy/report/drift-alert.ts';
 import { driftIssue, driftKey } from '#deploy/report/drift-issue.ts';

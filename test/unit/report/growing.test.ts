@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { healthDeviations } from '#deploy/planner/verify/health-deviations.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import {

@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { knownValue, mapKnown } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, mapKnown } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '#deploy/base/verbs.ts';
 import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';

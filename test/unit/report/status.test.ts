@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { timedOutAnswer } from '#deploy/planner/world/nodes/member-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { assessDeclaredCluster } from '#deploy/diagnose/assessment/assessment.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
+import { NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { approvalForPlan } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { Container } from '#deploy/planner/world/machines/observed-machine.ts';

@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';

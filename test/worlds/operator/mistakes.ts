@@ -1,4 +1,4 @@
-import type { Remedy, RemedyPlace } from '#compiler/health/way-out.ts';
+import type { Remedy, RemedyPlace } from '#compiler/base/way-out.ts';
 import type { Mistake } from './bad-days.ts';
 import { type Command, isLook, type Site } from './site.ts';
 

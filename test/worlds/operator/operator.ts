@@ -1,4 +1,4 @@
-import type { Remedy, RemedyPlace, WayOut } from '#compiler/health/way-out.ts';
+import type { Remedy, RemedyPlace, WayOut } from '#compiler/base/way-out.ts';
 import { groupBy } from '#deploy/base/group-by.ts';
 import { requestOfRemedy } from '../remedies.ts';
 import type { Mistake } from './bad-days.ts';

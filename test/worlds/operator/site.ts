@@ -1,4 +1,4 @@
-import type { Advice, Remedy, RemedyPlace } from '#compiler/health/way-out.ts';
+import type { Advice, Remedy, RemedyPlace } from '#compiler/base/way-out.ts';
 
 export type Command = Extract<Remedy, { run: string }>;
 

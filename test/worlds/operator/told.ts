@@ -1,7 +1,7 @@
 /** Turns the parts of a report into what the operator reads. */
 
+import type { Advice, RemedyPlace } from '#compiler/base/way-out.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Advice, RemedyPlace } from '#compiler/health/way-out.ts';
 import type { Problem } from '#deploy/base/error.ts';
 import { adviceOfDiagnosis, type Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import {
   describeKeyChangeImpact,

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { manualWay } from '#compiler/base/way-out.ts';
 import { compile } from '#compiler/compile.ts';
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
 import {
   defaultHealthSetting,
@@ -10,7 +11,6 @@ import {
   unreadNodeFacts,
 } from '#compiler/health/health-checks.ts';
 import { holdsFor } from '#compiler/health/storage-modes.ts';
-import { manualWay } from '#compiler/health/way-out.ts';
 
 const GIB = 2 ** 30;
 const read = (value: unknown) => ({ known: true, value });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import {
   assessAfterCutOff,
   assessDeclaredCluster,

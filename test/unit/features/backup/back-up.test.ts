@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
 import { parseBackupManifest } from '#deploy/features/backup/decide/manifest.ts';
 import { snapshotName } from '#deploy/features/backup/starrocks/snapshot-job.ts';

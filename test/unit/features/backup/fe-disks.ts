@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { StreamingConnection } from '#deploy/remote/ssh/connection.ts';
 import { removeFolder } from '../../../remove-folder.ts';

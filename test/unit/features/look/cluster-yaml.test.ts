@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { compile } from '#compiler/compile.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
 import type {
   InventoryByAddress,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { clusterFindings } from '#deploy/features/look/findings.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, disk, frontend } from './seen.ts';

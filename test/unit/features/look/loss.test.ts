@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { MachineFailureImpact } from '#deploy/diagnose/assessment/next-failure.ts';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';

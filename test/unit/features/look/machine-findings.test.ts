@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { machineFindings } from '#deploy/features/look/machine-findings.ts';
 import type { MachineInventory, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import { node } from './seen.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { assessCluster, renderClusterAssessment } from '#deploy/features/look/assessment.ts';
 import type { MachineInventory, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
 import type { RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import { parseChangedBeSettings, parseStorageDisks } from '#deploy/remote/starrocks/survey-statements.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { compile } from '#compiler/compile.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
 import { cluster, container, node } from './seen.ts';
 

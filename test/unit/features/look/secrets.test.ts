@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { compile } from '#compiler/compile.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';

@@ -1,4 +1,4 @@
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { BackendRow, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import { destroyCommands } from '#deploy/features/destroy/destroy-commands.ts';
 import script from '#deploy/planner/conditions/boot-nodes.sh';

@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { probesForPreflightChecks } from '#deploy/diagnose/machine-checks.ts';
 import { type ConditionResult, evaluateCondition } from '#deploy/planner/conditions/condition.ts';
 import { CONTAINER_HOSTS_FILE_IS_CURRENT } from '#deploy/planner/conditions/host-names.ts';

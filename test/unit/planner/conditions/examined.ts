@@ -1,5 +1,5 @@
+import { knownValue, unknownWithCause } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { checkAsJson, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import { currentBootUnitsFact } from '#deploy/planner/conditions/boot-units.ts';
 import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';

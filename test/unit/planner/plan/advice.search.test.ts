@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { otherClusterProblems } from '#deploy/planner/conditions/access.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';

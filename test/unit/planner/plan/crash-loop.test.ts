@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { Container } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, meets, prepared, stopped, story, withContainer } from './worlds.ts';

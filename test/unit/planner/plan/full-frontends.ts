@@ -1,4 +1,4 @@
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { type ErrorAnswer, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { rowsOf } from './worlds.ts';
 

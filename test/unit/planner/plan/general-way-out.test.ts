@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEPLOY, way } from '#compiler/health/way-out.ts';
+import { DEPLOY, way } from '#compiler/base/way-out.ts';
 import { withGeneralWayOut } from '#deploy/planner/plan/general-way-out.ts';
 import { planProblem } from '#deploy/planner/world/refusal.ts';
 import { cluster, deployed, emptyWorld, stopped } from './worlds.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { availabilityImpactPerWave } from '#deploy/planner/plan/impact.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';

@@ -1,3 +1,4 @@
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type {
   AuxiliaryService,
   BeService,
@@ -5,7 +6,6 @@ import type {
   CompiledHost,
   FeService,
 } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';

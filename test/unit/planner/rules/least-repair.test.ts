@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import type { Advice } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
-import type { Advice } from '#compiler/health/way-out.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { collectNodeEvidence } from '#deploy/diagnose/evidence.ts';

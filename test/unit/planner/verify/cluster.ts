@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replicas/replica-map.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { overdueLoadNotes } from '#deploy/planner/verify/transaction-advice.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';

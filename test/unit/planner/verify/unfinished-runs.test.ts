@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { healthDeviations } from '#deploy/planner/verify/health-deviations.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { type FeNode, readOnlyView } from '#deploy/planner/world/cluster-view.ts';

@@ -1,4 +1,4 @@
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import type { World } from '#deploy/planner/world/world.ts';

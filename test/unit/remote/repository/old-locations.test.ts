@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { findRemovedLocationLabels } from '#deploy/remote/repository/earlier-settings.ts';
 import { cluster, deployed, type HostSketch } from '../../planner/plan/worlds.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { findDowngradeBlockers } from '#deploy/remote/repository/earlier-settings.ts';
 import { cluster, deployed, stopped } from '../../planner/plan/worlds.ts';
 import { gitIn } from './git-in.ts';

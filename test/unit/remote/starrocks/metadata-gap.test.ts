@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { parseJournalEnd } from '#deploy/remote/machine/recovery/recovery-reads.ts';
 import { raiseCounter } from '#deploy/remote/starrocks/recovery/id-counters.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';

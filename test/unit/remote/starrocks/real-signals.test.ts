@@ -8,7 +8,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { HEALTH_CHECKS, healthMetricNames } from '#compiler/health/health-checks.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { assessDeclaredCluster } from '#deploy/diagnose/assessment/assessment.ts';
 import { clusterFindings } from '#deploy/features/look/findings.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';

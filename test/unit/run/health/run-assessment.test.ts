@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { NO_TABLET_TROUBLES } from '#deploy/remote/starrocks/tablets/read-tablet-troubles.ts';
 import { readReplicasForAssessment } from '#deploy/run/health/run-assessment.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { makeProblem } from '#deploy/base/error.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';

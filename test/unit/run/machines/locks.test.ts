@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import type { LockOwner } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { NO_TABLET_TROUBLES } from '#deploy/remote/starrocks/tablets/read-tablet-troubles.ts';
 import type { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';

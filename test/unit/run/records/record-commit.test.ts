@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { Plan } from '#deploy/planner/plan/plan.ts';
 import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { awaitNodes } from '#deploy/planner/rules/nodes/start-nodes.ts';
 import { awaitImageOn } from '#deploy/planner/rules/releases/metadata-image.ts';
 import { waitUntil } from '#deploy/planner/rules/wait-limit.ts';

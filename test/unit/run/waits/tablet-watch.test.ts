@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { newFrontendRow, updateClusterRows, updateMachine } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';

@@ -1,6 +1,6 @@
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { DEPLOY, revertKey, way } from '#compiler/base/way-out.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import { DEPLOY, revertKey, way } from '#compiler/health/way-out.ts';
 import { makeProblem, type Problem } from '#deploy/base/error.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { withGeneralWayOut } from '#deploy/planner/plan/general-way-out.ts';

@@ -1,5 +1,5 @@
+import type { ManualTask, RemedyPlace } from '#compiler/base/way-out.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { ManualTask, RemedyPlace } from '#compiler/health/way-out.ts';
 import { EMPTY_FE_DATA, updateFeData } from '#deploy/planner/world/build-world.ts';
 import type { BeData, FeData } from '#deploy/planner/world/disks/node-data.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';

@@ -1,4 +1,4 @@
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { undone } from '../../undone.ts';
 import type { SimulatedCluster } from './cluster.ts';

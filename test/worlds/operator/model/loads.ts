@@ -1,4 +1,4 @@
-import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { parseRoutineLoad, parseStoppedLoads } from '#deploy/remote/starrocks/loads/routine-load-rows.ts';

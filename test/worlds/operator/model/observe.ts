@@ -1,7 +1,7 @@
 /** What a run of the program sees of the simulated cluster. */
 
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import {
   buildView,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Remedy } from '#compiler/base/way-out.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { Remedy } from '#compiler/health/way-out.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { withDisksLost } from '../../../unit/planner/plan/worlds.ts';

@@ -1,4 +1,4 @@
-import type { Remedy, RemedyPlace } from '#compiler/health/way-out.ts';
+import type { Remedy, RemedyPlace } from '#compiler/base/way-out.ts';
 import { machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { flawOfAdvice, requestOfRemedy } from '../../remedies.ts';
 import type { Command, Inspection, Site, Told } from '../site.ts';

@@ -1,4 +1,4 @@
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { TabletTroubles } from '#compiler/health/health-check.ts';
 import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import { NO_METADATA_GAP } from '#deploy/planner/world/recovery/recovery-facts.ts';

@@ -3,7 +3,7 @@
  * private repositories lack below Enterprise, it passes at once.
  */
 
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { fetchRulesOfMain, requiresCodeOwnerReview } from '../remote/github/branch-rules.ts';

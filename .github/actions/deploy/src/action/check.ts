@@ -1,4 +1,4 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { runProgram } from '../base/run-program.ts';
 import { readOurWorkflows, secretGapsOf } from '../features/install/workflow-secrets.ts';
 import { diffGeneratedFolder, type GeneratedFolderDiff } from '../remote/repository/check-generated.ts';

@@ -3,8 +3,8 @@
  * resolve the conflicts of a merge.
  */
 
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { runOtherRelease } from '../features/install/repository-update.ts';

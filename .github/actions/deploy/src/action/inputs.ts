@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type ClusterLocation, clusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
 import type { Verb } from '../base/verbs.ts';

@@ -1,9 +1,9 @@
 /** Finds the machines and bastions that a pull request leaves without a host key. A deploy cannot log in there. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
 import { hasHostKeys, isSampleCluster } from '../remote/repository/compare-commits.ts';

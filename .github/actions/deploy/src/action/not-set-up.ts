@@ -1,6 +1,6 @@
 /** A cluster whose workflows have never had an SSH key is not broken: somebody has yet to set it up. */
 
-import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand, spellCommand } from '#compiler/base/command-text.ts';
 import { nullOnDeployError } from '../base/error.ts';
 import { checkGitHubAccess } from '../cli/github-setup/access-checks.ts';
 import { checkDefaultBranch } from '../cli/github-setup/branch-checks.ts';

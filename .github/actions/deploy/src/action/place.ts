@@ -1,7 +1,7 @@
 /** Tells the texts of a job which cluster they are about, and where they are read. */
 
+import { setClusterOfCommands } from '#compiler/base/command-text.ts';
 import { findClusters } from '#compiler/command/find-clusters.ts';
-import { setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { optionsThatNameCluster } from '../remote/repository/repository-clusters.ts';
 import { setPlaceOnGitHub } from '../report/github-advice.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
+import { spellCommand } from '#compiler/base/command-text.ts';
 import { type ClusterLocation, declaredClusterName } from '#compiler/command/find-clusters.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { DeployError, nullOnDeployError, type Problem } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';

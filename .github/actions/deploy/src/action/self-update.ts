@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
 import {

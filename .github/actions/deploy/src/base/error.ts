@@ -1,4 +1,4 @@
-import { withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
+import { withClusterInCommands } from '#compiler/base/command-text.ts';
 
 /** An error as it is reported to the user: what happened, where, and what to do. It carries no stack trace. */
 export interface Problem {

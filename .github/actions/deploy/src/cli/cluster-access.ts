@@ -1,6 +1,6 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { looksLikeMistypedAddress, shortIpv6, splitPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
 import { type DesiredState, readDesiredState } from '../remote/repository/desired-state.ts';

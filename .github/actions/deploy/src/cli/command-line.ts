@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { Command, type Option } from 'commander';
+import { type ClusterOptions, setClusterOfCommands } from '#compiler/base/command-text.ts';
 import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
 import {
   type ClusterLocation,
@@ -9,8 +10,6 @@ import {
   findClusters,
 } from '#compiler/command/find-clusters.ts';
 import { invocationFolder } from '#compiler/command/invocation-folder.ts';
-import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts';
-import { type ClusterOptions, setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
@@ -24,6 +23,7 @@ import {
 import { addCommand, type CommandDefinition, GROUP_HEADINGS, readOptionsByKind, runAndSetExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
 import { noteWhetherJsonIsWanted, printJsonFailure } from './json-failure.ts';
+import { processArgsWithSwallowedNpmFlags } from './npm-flags.ts';
 import { checkVersionForCommand } from './other-version.ts';
 import { withUsageHint } from './usage-error-hint.ts';
 

@@ -1,9 +1,9 @@
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';

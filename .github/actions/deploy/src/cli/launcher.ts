@@ -7,8 +7,8 @@ import { readFileSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { inspect } from 'node:util';
 import { compileFunction } from 'node:vm';
+import { localCommand, quoteCommand, spellCommandsWith } from '#compiler/base/command-text.ts';
 import { pathAtPrompt } from '#compiler/command/invocation-folder.ts';
-import { localCommand, quoteCommand, spellCommandsWith } from '#compiler/diagnostics/command-text.ts';
 import { unsealProgram } from '../features/install/sealed-program.ts';
 import { shellOfCall } from './program-call.ts';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { startOfAge } from '../base/input-kinds.ts';
 import { escapeControlCharacters, escapeOutputLine } from '../base/safe-text/visible.ts';
 import { LOG_LIMIT_BYTES, type LogSearch, type LogSearchResult, searchLogs } from '../features/logs/search-logs.ts';

@@ -1,8 +1,8 @@
 /** An installed command may be older or newer than the program in a repository, which GitHub and the npm scripts run. */
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { npmCommand, npmCommandWithCluster, quoteCommand } from '#compiler/base/command-text.ts';
 import { repositoryRootOf } from '#compiler/command/find-clusters.ts';
-import { npmCommand, npmCommandWithCluster, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
 import { PROGRAM_PATH } from '../features/install/program-files.ts';

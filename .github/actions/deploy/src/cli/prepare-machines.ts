@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { FIREWALL_LETS_MACHINES_IN, portsForClients } from '../planner/conditions/firewall.ts';
 import { HAS_ITS_ADDRESS } from '../planner/conditions/network.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, delimiter, dirname, resolve } from 'node:path';
-import { type ShellFamily, shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { type ShellFamily, shellLine } from '#compiler/base/shell-words.ts';
 
 /** How this process was started. */
 export interface ProgramCall {

@@ -1,7 +1,7 @@
 /** A saved plan is the output of `plan --json`. A pipeline keeps it while a person approves it, and gives it to `deploy`. */
 import { readFile } from 'node:fs/promises';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { type Approval, desiredStateDigest } from '../planner/plan/approval.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';

@@ -1,5 +1,5 @@
 import { lexer, type Token, type Tokens } from 'marked';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { MANUAL_FOLDER } from '../features/install/manual.ts';
 import {

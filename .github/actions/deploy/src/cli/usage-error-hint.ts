@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { parseIpAddress } from '#compiler/forms/address.ts';
 
 /** People look for these commands, but StarRocks' release changes through cluster.yaml. */

@@ -1,4 +1,3 @@
-import { CACHE_FULL, DISK_FULL } from '#compiler/health/backend-checks.ts';
 import {
   type Advice,
   anyOf,
@@ -14,7 +13,8 @@ import {
   worded,
   yamlKey,
   yamlKeyUnder,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import { CACHE_FULL, DISK_FULL } from '#compiler/health/backend-checks.ts';
 import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
 import { adviceOfFix, fixForCondition, type MachineCondition, refusalCodeOf } from '../planner/conditions/condition.ts';
 import { META_DISK_HAS_SPACE } from '../planner/conditions/disks.ts';

@@ -1,7 +1,7 @@
 import { parse } from 'yaml';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { isHostNameRatherThanIp, isIpv6, shortIpv6 } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
 import { LOG_RETENTION_KEY, STOCK_MEM_LIMIT } from '#compiler/import/stock-values.ts';

@@ -1,5 +1,4 @@
-import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import {
   type Advice,
   anyOf,
@@ -12,7 +11,8 @@ import {
   worded,
   yamlKey,
   yamlLine,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
 import { adviceOfFix, evaluateCondition, type MachineCondition } from '../planner/conditions/condition.ts';

@@ -1,4 +1,4 @@
-import type { Advice } from '#compiler/health/way-out.ts';
+import type { Advice } from '#compiler/base/way-out.ts';
 
 /** A problem of one node or machine: what was seen, the most likely cause, and what to do next. */
 export interface Diagnosis {

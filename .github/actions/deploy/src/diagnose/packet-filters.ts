@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
 import { callersText, firewallValueAdmitting } from '../planner/world/firewall/filter-advice.ts';
 import { faultsOfFilter, installedFilters, outsidersAmong } from '../planner/world/firewall/wanted-filters.ts';

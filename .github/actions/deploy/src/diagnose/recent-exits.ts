@@ -1,6 +1,6 @@
 /** Docker restarts a node that has crashed, and a minute later only the log of its container shows why. */
 
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { LACK_OF_MEMORY, RECENT_EXIT_MS } from '#compiler/health/crash-checks.ts';
 import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
 import { isContainerRunning } from '../planner/world/nodes/node-state.ts';

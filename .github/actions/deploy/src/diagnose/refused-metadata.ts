@@ -1,4 +1,4 @@
-import { type Advice, anyOf, DEPLOY, revertKey, way, worded } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, DEPLOY, revertKey, way, worded } from '#compiler/base/way-out.ts';
 import { compareReleases, findReleaseSeries, seriesOf } from '#compiler/releases/release-table.ts';
 import { releaseAt } from '../planner/world/releases/running-release.ts';
 import { SKIP_ENTRIES_BY_ID } from '../planner/world/settings/journal-skipping.ts';

@@ -1,5 +1,5 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, way } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, way } from '#compiler/base/way-out.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
 import { adviceToRestoreCluster } from '../planner/world/nodes/node-advice.ts';
 import {

@@ -1,4 +1,4 @@
-import { withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
+import { withClusterInCommands } from '#compiler/base/command-text.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { ProgressCallback } from '../run/converge-types.ts';

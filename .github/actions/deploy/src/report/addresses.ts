@@ -1,5 +1,5 @@
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { isIpv6 } from '#compiler/contract/address.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { escapeMarkdown } from './markdown.ts';
 
 /** Whether the address at this index is a whole word: `10.0.0.1` is in `10.0.0.1:9030`, but not in `10.0.0.12`. */

@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { progressText, type UnfinishedRun, workName } from '../planner/verify/unfinished-runs.ts';
 import type { OpenRun } from '../planner/world/runs/open-runs.ts';

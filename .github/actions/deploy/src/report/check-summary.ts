@@ -1,6 +1,6 @@
-import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand, spellCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { FileDifference } from '#compiler/stale/difference.ts';
 import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
 import { codeFence, escapeMarkdown } from './markdown.ts';

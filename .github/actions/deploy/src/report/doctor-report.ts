@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { type CheckFix, type MachineCheck, NO_FIX } from '../diagnose/machine-checks.ts';

@@ -1,5 +1,5 @@
 /** An edit of an issue notifies nobody. So each new failure gets a comment that mentions the operators, once. */
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
 import type { IssueText } from '../remote/github/comments-and-issues.ts';

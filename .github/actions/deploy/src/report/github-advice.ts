@@ -1,6 +1,6 @@
 /** Writes our sentences for a reader on GitHub, who has the form of the workflow `repair`, and maybe no terminal. */
-import { wordsOfSpelledCommand } from '#compiler/diagnostics/command-text.ts';
-import { type Remedy, type WayOut, wordsOfRemedy } from '#compiler/health/way-out.ts';
+import { wordsOfSpelledCommand } from '#compiler/base/command-text.ts';
+import { type Remedy, type WayOut, wordsOfRemedy } from '#compiler/base/way-out.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { escapeMarkdown, MAX_TEXT_LENGTH } from './markdown.ts';
 import { type FormInputs, formInputsOf, formInputsPhrase } from './repair-form.ts';

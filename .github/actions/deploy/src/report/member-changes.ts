@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { ExpectedMemberChanges, MemberChange } from '../planner/world/nodes/member-rows.ts';
 import { addressRangeText } from './addresses.ts';

@@ -1,5 +1,5 @@
+import { plural } from '#compiler/base/message-text.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { shortenProblemDetail, withoutLogPrefix } from '../diagnose/logs.ts';

@@ -1,6 +1,6 @@
+import type { Advice } from '#compiler/base/way-out.ts';
 import { bracketIpv6 } from '#compiler/contract/address.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
-import type { Advice } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';

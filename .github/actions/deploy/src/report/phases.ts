@@ -1,5 +1,5 @@
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import { expectedSeconds } from '../planner/plan/timeline.ts';

@@ -1,6 +1,6 @@
 /** Spells a command as the inputs of the form of the workflow `repair`. */
 import { parseArgs } from 'node:util';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES } from '../base/verbs.ts';
 
 /** The choices of the form. `verify` does the work of `status` there, and drift has a workflow of its own. */

@@ -1,5 +1,5 @@
 /** Says which lines a workflow lacks, so that its steps get the secrets of cluster.yaml. */
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { codeFence, escapeMarkdown } from './markdown.ts';
 import type { Annotation } from './workflow-log.ts';
 

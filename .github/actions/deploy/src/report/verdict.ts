@@ -1,5 +1,5 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import type { HealthLevel } from '#compiler/health/health-check.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';

@@ -1,4 +1,4 @@
-import { capitalize } from '#compiler/diagnostics/message-text.ts';
+import { capitalize } from '#compiler/base/message-text.ts';
 import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
 import {
   affectedHostsText,

@@ -1,6 +1,6 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { shellLine } from '#compiler/base/shell-words.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { overdueLoadNotes } from '../planner/verify/transaction-advice.ts';

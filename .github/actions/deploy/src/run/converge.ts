@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import type { Problem } from '../base/error.ts';
 import { decideNext } from '../planner/plan/next.ts';
 import { dependsOnReplicas } from '../planner/plan/replica-needs.ts';

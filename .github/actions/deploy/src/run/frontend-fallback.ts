@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { lastStarRocksError, withoutLogPrefix } from '../diagnose/logs.ts';
 import { provenLeader, runningLeader } from '../planner/rules/restarts/leader-first.ts';

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../base/error.ts';

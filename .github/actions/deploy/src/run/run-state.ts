@@ -1,5 +1,5 @@
+import type { RemedyPlace } from '#compiler/base/way-out.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { RemedyPlace } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
 import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';

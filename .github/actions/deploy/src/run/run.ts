@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { HandMadeContainer } from '#deploy/planner/world/machines/observed-machine.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';

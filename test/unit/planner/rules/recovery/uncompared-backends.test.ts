@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';

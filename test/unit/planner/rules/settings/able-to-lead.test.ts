@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { createLogMasker } from '#deploy/base/safe-text/mask-logs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { reviewChange } from '#deploy/planner/review/review.ts';

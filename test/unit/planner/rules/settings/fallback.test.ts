@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { lastStarRocksError } from '#deploy/diagnose/logs.ts';
 import { fallbackSteps, leaderDigestToKeep } from '#deploy/planner/rules/settings/fallback.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';

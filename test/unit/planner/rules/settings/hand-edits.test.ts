@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { keepsItsSecrets } from '#deploy/planner/due/now/what-runs-now.ts';
 import { withClosedWindow } from '#deploy/planner/due/waiting-work.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';

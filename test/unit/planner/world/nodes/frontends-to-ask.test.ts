@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
 import { frontendsToAsk } from '#deploy/planner/world/nodes/frontends-to-ask.ts';
 import type { World } from '#deploy/planner/world/world.ts';

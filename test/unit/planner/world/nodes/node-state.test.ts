@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { BeData } from '#deploy/planner/world/disks/node-data.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { planTimeline } from '#deploy/planner/plan/timeline.ts';

@@ -1,8 +1,8 @@
 import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost, MountedFolder } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { probesForMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import { evaluateCondition } from '#deploy/planner/conditions/condition.ts';
 import { foldersToClose, OPEN_FOLDER_CONDITIONS } from '#deploy/planner/conditions/open-folders.ts';

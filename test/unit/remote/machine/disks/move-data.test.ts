@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { SessionOperation } from '#deploy/remote/machine/session/requests.ts';
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session/session.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';

@@ -11,8 +11,8 @@ import {
 import { createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { findMisplacedData } from '#deploy/planner/world/disks/misplaced-data.ts';

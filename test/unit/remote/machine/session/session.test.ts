@@ -17,8 +17,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { Duplex, Transform } from 'node:stream';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { DeployError } from '#deploy/base/error.ts';
 import { loadRecordOf, loadRecordText } from '#deploy/planner/world/loads/load-record.ts';
 import {

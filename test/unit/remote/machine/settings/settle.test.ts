@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { parseObservedMachine } from '#deploy/remote/machine/observation/observation.ts';
 import type { SessionOperation } from '#deploy/remote/machine/session/requests.ts';
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session/session.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { judgeViews } from '#compiler/health/health-checks.ts';
 import { LOAD_LISTINGS, parseStoppedViews } from '#deploy/remote/starrocks/loads/read-load-jobs.ts';
 import { parseRoutineLoad, parseStoppedLoads } from '#deploy/remote/starrocks/loads/routine-load-rows.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterAccess } from '#deploy/remote/starrocks/live/cluster-access.ts';
 import { LiveProbes } from '#deploy/remote/starrocks/live/probes.ts';
 import {

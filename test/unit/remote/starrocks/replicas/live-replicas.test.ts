@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { judgeHealth } from '#compiler/health/health-checks.ts';
 import { gateToStopBackends } from '#deploy/planner/rules/restarts/backend-waves.ts';
 import { buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';

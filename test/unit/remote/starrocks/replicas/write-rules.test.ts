@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { startOfNextPartition } from '#deploy/remote/starrocks/replicas/next-partition.ts';
 import { LIST_WRITE_QUORUMS, readWriteRules } from '#deploy/remote/starrocks/replicas/read-write-rules.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { parseBackendRows, parseFrontendRows, type SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { parseTabletTotals } from '#deploy/remote/starrocks/tablets/statistic.ts';

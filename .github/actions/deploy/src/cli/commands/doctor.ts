@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path';
+import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/base/command-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';

@@ -1,6 +1,6 @@
 import { PassThrough, type Readable } from 'node:stream';
-import { plural } from '#compiler/diagnostics/message-text.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { plural } from '#compiler/base/message-text.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { allServicesOf } from '../../planner/world/nodes/placement.ts';

@@ -1,5 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { localCommand, npmCommand, quoteCommand, spellCommand } from '#compiler/base/command-text.ts';
+import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import {
   type ClusterLocation,
@@ -11,8 +13,6 @@ import {
 } from '#compiler/command/find-clusters.ts';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { compile } from '#compiler/compile.ts';
-import { localCommand, npmCommand, quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
-import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { decodeText } from '#compiler/source/decode.ts';

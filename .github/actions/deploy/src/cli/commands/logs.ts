@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
 import { createLogStreamMasker } from '../../base/safe-text/mask-logs.ts';
 import { escapeControlCharacters, escapeOutputLine } from '../../base/safe-text/visible.ts';

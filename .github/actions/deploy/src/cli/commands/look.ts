@@ -1,8 +1,8 @@
 import { Option } from 'commander';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { capitalize, plural } from '#compiler/diagnostics/message-text.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { capitalize, plural } from '#compiler/base/message-text.ts';
+import { shellLine } from '#compiler/base/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
 import { assessCluster, type ClusterAssessment, renderClusterAssessment } from '../../features/look/assessment.ts';
 import { inventoryMachines } from '../../remote/machine/observation/inventory.ts';

@@ -1,11 +1,11 @@
 import { copyFileSync, existsSync, lstatSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { $, quote } from 'zx/core';
+import { plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { findClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { compile } from '#compiler/compile.ts';
 import type { BeIndex, BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { beDisplayName, isEphemeralPort } from '#compiler/ports/names.ts';
 import { type PortsToWrite, rewritePorts } from '#compiler/ports/rewrite.ts';

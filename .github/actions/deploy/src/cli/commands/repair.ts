@@ -1,6 +1,6 @@
 /** The commands that do one operation by hand: `npm run repair -- VERB`. */
 
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { spellCommand } from '#compiler/base/command-text.ts';
 import {
   addMutatingCommandOptions,
   defineClusterCommand,

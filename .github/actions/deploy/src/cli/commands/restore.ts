@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { spellCommand } from '#compiler/base/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { backupContentsText, listBackups } from '../../features/backup/list-backups.ts';
 import { canPromptUser } from '../ask.ts';

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { findPrivilegedChanges } from '../../features/install/privileged-changes.ts';
 import { DURING_UPDATE_VARIABLE } from '../../features/install/repository-update.ts';

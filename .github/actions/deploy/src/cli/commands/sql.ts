@@ -1,7 +1,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { encodingOf } from '#compiler/source/decode.ts';
 import { describeCharacter } from '#compiler/source/file-characters.ts';
 import { lineNumberAt } from '#compiler/source/node.ts';

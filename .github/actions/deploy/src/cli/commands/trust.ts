@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { knownHostsName, type SshServer, serversWithUnknownHostKey } from '../../diagnose/host-keys.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';

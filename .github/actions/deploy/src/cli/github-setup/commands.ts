@@ -1,9 +1,9 @@
 /** The commands that set up GitHub. Arguments are quoted, so that no shell expands brackets or braces. */
 
+import { spellCommand } from '#compiler/base/command-text.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { CheckFix } from '../../diagnose/machine-checks.ts';
 import { approvalEnvironmentOf } from '../../remote/github/environments.ts';

@@ -1,7 +1,7 @@
 /** Who the operators are, and whether the privileged files need their review. */
 
 import { posix } from 'node:path';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { spellCommand } from '#compiler/base/command-text.ts';
 import { nullOnDeployError } from '../../base/error.ts';
 import { adviceFix, lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';

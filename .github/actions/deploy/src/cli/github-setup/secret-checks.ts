@@ -1,8 +1,8 @@
 /** Whether GitHub has the secrets of a cluster, and whether the workflows pass them on. */
 import { join } from 'node:path';
+import { spellCommand } from '#compiler/base/command-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { TextsByPath } from '../../features/install/release.ts';
 import {

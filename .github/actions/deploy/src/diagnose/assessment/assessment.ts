@@ -1,5 +1,5 @@
+import { type Advice, DEPLOY, way, worded } from '#compiler/base/way-out.ts';
 import { ERROR_STATE } from '#compiler/health/cluster-checks.ts';
-import { type Advice, DEPLOY, way, worded } from '#compiler/health/way-out.ts';
 import { leftoversText, type UnfinishedRun, unfinishedRunsOf } from '../../planner/verify/unfinished-runs.ts';
 import { heldBalanceDeviations } from '../../planner/verify/verify.ts';
 import { type ClusterView, wasNodeNeverDeployed } from '../../planner/world/cluster-view.ts';

@@ -1,4 +1,4 @@
-import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { countUnexplainedTablets, journalState } from './client-effects.ts';

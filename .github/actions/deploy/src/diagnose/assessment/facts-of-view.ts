@@ -1,4 +1,4 @@
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import { proxyAndMonitoringDeviations } from '../../planner/verify/service-deviations.ts';
 import {

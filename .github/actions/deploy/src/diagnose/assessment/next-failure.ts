@@ -1,5 +1,5 @@
-import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { Quorum } from '../../planner/world/nodes/quorum.ts';
 import { countTabletsIn, qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
 import {

@@ -1,5 +1,5 @@
 /** The sentences with which every command begins in trouble. The effect on clients comes first. */
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
 import { type ClientEffects, isEmptyTableSet, isEndangered } from './client-effects.ts';
 import type { AssessmentFacts } from './members.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';

@@ -1,6 +1,6 @@
+import { adviceForGitHub, quoteCommand } from '#compiler/base/command-text.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { adviceForGitHub, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import {

@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError, makeProblem } from '../../base/error.ts';
 import type { ItemResult } from '../../report/item-result.ts';

@@ -1,5 +1,5 @@
-import { localCommand, quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { localCommand, quoteCommand, spellCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { wrapText } from '../../report/terminal-text.ts';

@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { makeProblem } from '../../base/error.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';

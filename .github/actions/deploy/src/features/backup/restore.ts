@@ -1,5 +1,5 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { readExistingTables } from '../../remote/starrocks/databases.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { RunOptions } from '../../run/run-state.ts';

@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { countRunningBackups, isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';

@@ -1,5 +1,5 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import type { ItemResult } from '../../report/item-result.ts';

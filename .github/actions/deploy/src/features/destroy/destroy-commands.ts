@@ -1,6 +1,6 @@
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { BOOT_FILES, BOOT_UNITS } from '../../planner/conditions/boot-units.ts';
 import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../../planner/world/disks/filled-folders.ts';
 import { isInDeployDir } from '../../planner/world/disks/written-folders.ts';

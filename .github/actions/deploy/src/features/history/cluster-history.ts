@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { DeployError, nullOnDeployError, type Problem } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { redactData } from '../../base/safe-text/redact.ts';

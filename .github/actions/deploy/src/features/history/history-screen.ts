@@ -1,4 +1,4 @@
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { spellCommand } from '#compiler/base/command-text.ts';
 import type { Problem } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import {

@@ -1,5 +1,5 @@
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
 import { bootTimeMs } from '../../remote/machine/nodes/exits.ts';

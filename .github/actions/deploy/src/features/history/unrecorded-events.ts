@@ -3,7 +3,7 @@
  * and the end of a run that can cause it. The cause of an event before the oldest record is unknown, so it is left out.
  */
 
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { LAST_OPERATION_MS, runThatStopped } from '../../planner/verify/unfinished-runs.ts';

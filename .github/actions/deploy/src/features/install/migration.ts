@@ -5,7 +5,7 @@
 
 import { dirname, join } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
-import { npmScriptCall } from '#compiler/diagnostics/command-text.ts';
+import { npmScriptCall } from '#compiler/base/command-text.ts';
 import { NPM_SCRIPTS } from './owner-files.ts';
 import { PRETTIER_IGNORE } from './prettier-ignore.ts';
 import { PROGRAM_PATH } from './program-files.ts';

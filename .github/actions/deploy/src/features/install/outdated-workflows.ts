@@ -1,6 +1,6 @@
 /** The weekly update cannot write workflows, and `update` keeps those that people have edited. So they can lag. */
 import { basename, join } from 'node:path';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { ACTION_IN_WORKFLOWS, BUNDLED_WORKFLOWS } from './program-files.ts';
 import { isNewerProgramVersion } from './program-version.ts';
 import { readBytesIfExists } from './read-if-exists.ts';

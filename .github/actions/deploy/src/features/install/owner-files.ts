@@ -3,7 +3,7 @@
  */
 
 import { stringify } from 'yaml';
-import { NPM_SCRIPT_NAMES, npmCommand } from '#compiler/diagnostics/command-text.ts';
+import { NPM_SCRIPT_NAMES, npmCommand } from '#compiler/base/command-text.ts';
 import { escapeMarkdownText } from '#compiler/emit/escape.ts';
 import { MANUAL_FOLDER, MANUAL_INDEX_PATH } from './manual.ts';
 import { PROGRAM_PATH, SCHEMA_PATH } from './program-files.ts';

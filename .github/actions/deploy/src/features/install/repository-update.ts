@@ -4,8 +4,8 @@ import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'nod
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { createTwoFilesPatch } from 'diff';
+import { npmCommand, quoteCommand } from '#compiler/base/command-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
-import { npmCommand, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { VERSION } from '../../base/version.ts';

@@ -1,9 +1,9 @@
 /** The workflow `window` starts only around a restart window, so its times follow from the clusters' files. */
 import { join } from 'node:path';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type ClusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { MINUTES_PER_DAY } from '#compiler/contract/restart-window.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { minutesBetweenScheduledRuns, utcOffsetMinutes, weeklyWindowOf } from '../../base/window-times.ts';
 import { cronTimesAt, MINUTES_PER_WEEK, minutesOfCronTime } from './cron-times.ts';
 import { readBytesIfExists } from './read-if-exists.ts';

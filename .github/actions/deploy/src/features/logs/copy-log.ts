@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { type LogQuery, type MeasuredLog, streamLogPart } from './read-logs.ts';
 
 const LINE_BREAK = 0x0a;

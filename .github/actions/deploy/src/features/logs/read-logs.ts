@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { runStreamedCommand } from '../../remote/machine/session/attached.ts';

@@ -1,8 +1,8 @@
-import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
-import { manualWay } from '#compiler/health/way-out.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { plural } from '#compiler/base/message-text.ts';
+import { shellLine } from '#compiler/base/shell-words.ts';
+import { manualWay } from '#compiler/base/way-out.ts';
 import { compareReleases, RELEASE_SERIES, seriesOf, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import { type Assessment, assessFacts } from '../../diagnose/assessment/assessment.ts';

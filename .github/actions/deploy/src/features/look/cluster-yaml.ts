@@ -1,6 +1,6 @@
+import { capitalize } from '#compiler/base/message-text.ts';
 import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
 import { lacksScheme, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
-import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { type ImportedCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';

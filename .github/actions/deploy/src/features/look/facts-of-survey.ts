@@ -1,5 +1,5 @@
+import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
-import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import {
   type AssessmentFacts,

@@ -1,5 +1,5 @@
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
 import { type JudgedCheck, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';

@@ -1,5 +1,5 @@
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { CLOCK_IS_SYNCHRONISED } from '../../planner/conditions/clock.ts';

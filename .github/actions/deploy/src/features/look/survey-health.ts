@@ -1,4 +1,4 @@
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { FolderDisk, NodeFacts } from '#compiler/health/health-check.ts';
 import { healthSettingReader, type JudgedCheck, judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';

@@ -1,5 +1,5 @@
+import { adviceForGitHub, quoteCommand } from '#compiler/base/command-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { adviceForGitHub, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';

@@ -1,5 +1,5 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
 import { type FeQueryOptions, type MachineRoute, withStreamsToNodePort } from '../../remote/starrocks/cluster-state.ts';
 import type { SqlConnection } from '../../remote/starrocks/session/client.ts';

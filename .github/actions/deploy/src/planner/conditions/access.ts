@@ -1,6 +1,6 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { Problem } from '../../base/error.ts';
 import { sudoersLine, userAsYaml } from '../../base/user-name-text.ts';
 import type { ObservedMachine } from '../world/machines/observed-machine.ts';

@@ -3,8 +3,8 @@
  * for them. So a missing disk holds up nothing else, and a restart of Docker stops no node.
  */
 import { createHash } from 'node:crypto';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { BE_STOP_SECONDS, FE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import { examinedFoldersOf } from '../world/disks/written-folders.ts';
 import script from './boot-nodes.sh';

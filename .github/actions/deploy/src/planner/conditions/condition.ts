@@ -1,8 +1,8 @@
+import { shellLine, shellQuote } from '#compiler/base/shell-words.ts';
+import { type Advice, type ManualTask, manualWay } from '#compiler/base/way-out.ts';
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellLine, shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
-import { type Advice, type ManualTask, manualWay } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import type { Fleet } from '../world/cluster-view.ts';
 import type { ObservedMachine } from '../world/machines/observed-machine.ts';

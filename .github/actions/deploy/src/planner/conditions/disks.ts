@@ -1,5 +1,5 @@
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { META_DISK } from '#compiler/health/frontend-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { unreadNodeFacts } from '#compiler/health/health-checks.ts';

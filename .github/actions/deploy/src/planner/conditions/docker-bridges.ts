@@ -2,10 +2,11 @@
  * Docker routes the whole range of a bridge into that bridge, by default 172.17.0.0/16. The machine then neither reaches nor
  * answers anybody whom the network has there. Our containers use the machine's network, so the bridges serve only others.
  */
+
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { isIpv4 } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { isInRange } from '#compiler/contract/network.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { MachineCheckInput, MachineCondition } from './condition.ts';
 import { resolvedPeerIps } from './host-names.ts';
 import { type Route, routesFrom } from './routes.ts';

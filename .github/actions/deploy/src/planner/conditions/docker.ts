@@ -1,4 +1,4 @@
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { allServicesOf, nodeServicesOf } from '../world/nodes/placement.ts';

@@ -1,6 +1,6 @@
+import { spellCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { compareAddresses, isHostNameRatherThanIp } from '#compiler/contract/address.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { allServicesOf } from '../world/nodes/placement.ts';
 import {
   automaticFix,

@@ -1,6 +1,6 @@
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { hostNameDerivedFromIp, hostPort, isHostNameRatherThanIp, shortIpv6 } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { Fleet } from '../world/cluster-view.ts';
 import { virtualIpOf } from '../world/machines/virtual-ip.ts';

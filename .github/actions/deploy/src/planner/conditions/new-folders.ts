@@ -1,5 +1,5 @@
 /** Conditions of the folders that a deploy is about to use for the first time. */
-import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { pendingDataMoves } from '../world/disks/data-moves.ts';
 import {
   examinedFoldersOf,

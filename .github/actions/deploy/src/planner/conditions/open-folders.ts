@@ -3,9 +3,10 @@
  * (own-paths.sh), and a deploy closes the data of older clusters. Logs and `deploy_dir` may have readers, such as a log
  * shipper, so they wait for `doctor --fix`.
  */
+
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { shellLine } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../world/disks/filled-folders.ts';
 import { newFoldersOf } from '../world/disks/written-folders.ts';
 import type { ObservedMachine, OpenFolder } from '../world/machines/observed-machine.ts';

@@ -1,5 +1,5 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import type { AuxiliaryService, BeService, ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import type { ObservedMachine, PortListener } from '../world/machines/observed-machine.ts';
 import { allServicesOf, openedPorts, portsOfHost } from '../world/nodes/placement.ts';
 import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';

@@ -1,8 +1,8 @@
 /** Puts into words what is due. */
 
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/base/way-out.ts';
 import { FREEZE } from '#compiler/contract/restart-window.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { localTimeText, type Opening, weeklyWindowOf } from '../../base/window-times.ts';
 import { adviceForClosedWindow, IGNORE_WINDOW } from '../rules/restarts/restart-window.ts';

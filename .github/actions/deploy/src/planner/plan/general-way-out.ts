@@ -1,5 +1,5 @@
+import { type Advice, anyOf, way, worded } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type Advice, anyOf, way, worded } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { staleFiles } from '../world/cluster-view.ts';
 import { reachedMachines, type World } from '../world/world.ts';

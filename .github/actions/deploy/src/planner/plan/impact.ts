@@ -1,5 +1,5 @@
+import { capitalize } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { whyCannotBlacklist } from '../rules/restarts/blacklist.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { withoutBlockedParts } from '../rules/blocked-parts.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/disks/lost-disks.ts';
 import { WAIT_FOR_LOADS } from '../rules/loads/loads.ts';

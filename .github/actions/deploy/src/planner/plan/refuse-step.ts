@@ -1,4 +1,4 @@
-import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
+import { type Advice, DEPLOY, way } from '#compiler/base/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { ALLOW_OUTAGE } from '../rules/restarts/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';

@@ -1,5 +1,5 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, way, yamlKey } from '#compiler/health/way-out.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, way, yamlKey } from '#compiler/base/way-out.ts';
 import { ALLOW_OUTAGE } from '../rules/restarts/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { DIAGNOSE } from '../world/nodes/node-advice.ts';

@@ -1,6 +1,6 @@
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { updateFeData, updateMachine, withNewLeader } from '../world/build-world.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { withStoppedContainer } from '../world/machine-operations.ts';

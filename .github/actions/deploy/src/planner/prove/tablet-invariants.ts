@@ -1,4 +1,4 @@
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { BackendRow } from '../world/nodes/status-rows.ts';
 import { allTabletGroups, countTabletsIn, type TabletGroup, tabletsOnBackend } from '../world/replicas/replica-map.ts';
 import type { World } from '../world/world.ts';

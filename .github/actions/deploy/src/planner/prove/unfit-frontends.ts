@@ -1,6 +1,7 @@
 /** Tells the proof which FEs fail a health check. It shares the checks with the planner, and picks their facts itself. */
+
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
-import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';

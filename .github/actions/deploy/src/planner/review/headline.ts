@@ -1,5 +1,5 @@
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import type { ParallelStepWave } from '../plan/plan.ts';
 import { expectedSeconds } from '../plan/timeline.ts';

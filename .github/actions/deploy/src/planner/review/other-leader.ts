@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { makeLockablePlan } from '../plan/lockable-plan.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { isVoter } from '../world/nodes/member-rows.ts';

@@ -1,5 +1,5 @@
+import { abbreviateList, joinWithAnd } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { installedFilters, isNewMachine } from '../world/firewall/wanted-filters.ts';
 import type { Step, StepAction } from '../world/step.ts';

@@ -3,9 +3,9 @@
  * the restart that a deploy may carry out, and warns of the refusal.
  */
 
+import { mapKnown } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { undeclaredStorageFolders } from '../world/nodes/placement.ts';
 import { findReachedMachine, type World } from '../world/world.ts';
 

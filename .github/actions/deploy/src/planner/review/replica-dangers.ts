@@ -1,5 +1,5 @@
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { type ClusterView, isComputeNode } from '../world/cluster-view.ts';
 import { tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';

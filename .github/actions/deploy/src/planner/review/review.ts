@@ -1,8 +1,8 @@
+import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { lacksLabelsForWaves } from '#compiler/contract/max-unavailable.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import { containerChangesSince, DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../../base/error.ts';
 import { availabilityImpactPerWave, type WaveAvailabilityImpact } from '../plan/impact.ts';

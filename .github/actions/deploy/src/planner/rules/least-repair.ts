@@ -3,10 +3,10 @@
  * a node names that node. Advice that edits cluster.yaml stays as it is, because a merge deploys everything.
  */
 
+import { wordsOfSpelledCommand } from '#compiler/base/command-text.ts';
+import { type Advice, anyOf, command, type Remedy, type RemedyPlace, wordsOfRemedy } from '#compiler/base/way-out.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { wordsOfSpelledCommand } from '#compiler/diagnostics/command-text.ts';
-import { type Advice, anyOf, command, type Remedy, type RemedyPlace, wordsOfRemedy } from '#compiler/health/way-out.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { mayReleaseChangeWait } from '../due/now/what-runs-now.ts';
 import type { Deviation } from '../verify/deviation.ts';

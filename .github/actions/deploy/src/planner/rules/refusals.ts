@@ -1,5 +1,5 @@
+import { type Advice, anyOf, byHand, DEPLOY, revertKey, singleWay, way } from '#compiler/base/way-out.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type Advice, anyOf, byHand, DEPLOY, revertKey, singleWay, way } from '#compiler/health/way-out.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER, sshUserLacksRoot } from '../conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';

@@ -1,4 +1,4 @@
-import type { Advice } from '#compiler/health/way-out.ts';
+import type { Advice } from '#compiler/base/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import type { ClusterNode, ClusterView } from '../world/cluster-view.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';

@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { BeNode, ClusterView, FeNode, RunRequest } from '../world/cluster-view.ts';
 import { allBackends, allFrontends, holdsNoTablets, isComputeNode, isFrontend } from '../world/cluster-view.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';

@@ -1,5 +1,5 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, DEPLOY, way, worded } from '#compiler/health/way-out.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
+import { type Advice, DEPLOY, way, worded } from '#compiler/base/way-out.ts';
 import {
   allBackends,
   allFrontends,

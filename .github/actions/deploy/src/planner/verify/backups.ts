@@ -1,5 +1,5 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type BackupSettings, backupOverdueSeconds, type ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { describeMissingBackupRoles } from '../world/by-sql/backup-roles.ts';
 import type { ClusterStatusRows } from '../world/nodes/status-rows.ts';
 import type { Deviation } from './deviation.ts';

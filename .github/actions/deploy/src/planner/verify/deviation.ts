@@ -1,6 +1,6 @@
+import type { Advice } from '#compiler/base/way-out.ts';
 import { bracketIpv6 } from '#compiler/contract/address.ts';
 import type { HealthCheck, HealthLevel } from '#compiler/health/health-check.ts';
-import type { Advice } from '#compiler/health/way-out.ts';
 import type { SqlConfigDeviation } from '../world/by-sql/reconciler-types.ts';
 
 export type DeviationKind =

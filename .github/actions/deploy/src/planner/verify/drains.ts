@@ -1,7 +1,4 @@
-import { hostPort } from '#compiler/contract/address.ts';
-import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
-import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
+import { abbreviateList, joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -12,7 +9,10 @@ import {
   waiting,
   way,
   worded,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import { hostPort } from '#compiler/contract/address.ts';
+import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
+import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import type { BeNode, ClusterView } from '../world/cluster-view.ts';
 import type { BeData } from '../world/disks/node-data.ts';
 import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';

@@ -1,4 +1,4 @@
-import { anyOf } from '#compiler/health/way-out.ts';
+import { anyOf } from '#compiler/base/way-out.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { type HealthFinding, healthFindingsOf } from '../world/health/cluster-health.ts';
 import type { Deviation } from './deviation.ts';

@@ -1,8 +1,9 @@
 /** Names the loads that a run leaves halted, with the statements that resume them. */
+
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { acceptedLoadNames, acceptedViewNames, UNKNOWN_PAUSE_REASON } from '#compiler/health/load-check.ts';
 import { makeProblem, type Problem } from '../../base/error.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';

@@ -1,5 +1,5 @@
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { isRootPasswordUndecided } from '../world/by-sql/root-password.ts';
 import type { ClusterStatusRows } from '../world/nodes/status-rows.ts';
 import type { Deviation } from './deviation.ts';

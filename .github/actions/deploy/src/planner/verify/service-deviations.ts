@@ -1,7 +1,7 @@
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { anyOf, command, way } from '#compiler/base/way-out.ts';
 import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
 import type { AuxiliaryService, ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { anyOf, command, way } from '#compiler/health/way-out.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import {

@@ -1,9 +1,9 @@
+import { plural } from '#compiler/base/message-text.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
+import { type Advice, anyOf, byHand, waiting, way } from '#compiler/base/way-out.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
-import { type Advice, anyOf, byHand, waiting, way } from '#compiler/health/way-out.ts';
 import { ROOT_USER } from '../world/nodes/placement.ts';
 import type { OpenTransaction } from '../world/replicas/drain-facts.ts';
 import type { World } from '../world/world.ts';

@@ -1,15 +1,6 @@
 /** Says which runs have begun and not finished their work, and which differences from cluster.yaml they explain. */
-import { abbreviateList, capitalize, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import {
-  type Advice,
-  anyOf,
-  command,
-  DEPLOY,
-  type RemedyPlace,
-  waiting,
-  way,
-  worded,
-} from '#compiler/health/way-out.ts';
+import { abbreviateList, capitalize, joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, command, DEPLOY, type RemedyPlace, waiting, way, worded } from '#compiler/base/way-out.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import type { Verb } from '../../base/verbs.ts';

@@ -1,6 +1,6 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { type Advice, anyOf, byHand, command, way } from '#compiler/base/way-out.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { type Advice, anyOf, byHand, command, way } from '#compiler/health/way-out.ts';
 import {
   type ClusterView,
   frontendRoleDiffers,

@@ -1,6 +1,6 @@
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { FeData } from './disks/node-data.ts';
 import type { ObservedMachine } from './machines/observed-machine.ts';
 import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from './nodes/status-rows.ts';

@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { isRootOpen } from './by-sql/root-password.ts';

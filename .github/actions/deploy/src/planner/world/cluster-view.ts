@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, mapKnown } from '#compiler/base/known-or-unknown.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, mapKnown } from '#compiler/contract/known-or-unknown.ts';
 import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';

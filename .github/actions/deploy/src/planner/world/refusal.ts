@@ -1,5 +1,5 @@
+import { type Advice, command, type RemedyPhrase, type RemedyPlace } from '#compiler/base/way-out.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type Advice, command, type RemedyPhrase, type RemedyPlace } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import type { ClusterNode } from './cluster-view.ts';
 

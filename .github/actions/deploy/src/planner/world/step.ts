@@ -1,5 +1,5 @@
+import type { Advice } from '#compiler/base/way-out.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Advice } from '#compiler/health/way-out.ts';
 import { SQL_STEP_TITLES } from './by-sql/reconcilers.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { type Operation, serviceStoppedBy } from './operation.ts';

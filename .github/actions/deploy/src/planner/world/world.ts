@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type {
   BucketFacts,
   FrontendFacts,

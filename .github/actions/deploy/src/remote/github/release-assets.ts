@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HttpClient } from '@actions/http-client';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { ProcessEnvironment } from './client.ts';
 import { apiUrlOfServer, defaultGitHubServer, tokenForServer } from './server.ts';

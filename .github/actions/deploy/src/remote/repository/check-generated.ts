@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import {
   type EarlierCompiles,
@@ -10,9 +12,7 @@ import {
 import { otherClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { EmittedCluster } from '#compiler/emit/emit.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import {

@@ -4,8 +4,8 @@
  * https://docs.github.com/en/repositories/managing-your-repositorys-settings-and-features/customizing-your-repository/about-code-owners
  */
 import { join } from 'node:path';
+import { npmCommand, spellCommand } from '#compiler/base/command-text.ts';
 import { readTextIfExists } from '#compiler/command/compiled-folder.ts';
-import { npmCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { humanOperators, OPERATORS_FILE, type Operators, readOperators } from './operators.ts';
 import { CODE_OWNERS_FILES, PRIVILEGED_PATTERNS } from './privileged-files.ts';
 

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join, posix, relative, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/base/command-text.ts';
 import { readTextIfExists, withSlashes } from '#compiler/command/compiled-folder.ts';
 import { currentRepositoryRoot, declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { mayCallChangesOff, withCalledOffChanges } from '../../planner/review/called-off.ts';

@@ -1,4 +1,4 @@
-import { adviceForGitHub, quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { adviceForGitHub, quoteCommand } from '#compiler/base/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { diffGeneratedFolder, invalidClusterError, stalePaths } from './check-generated.ts';
 import { type DesiredState, desiredStateOfCompile, readDesiredState } from './desired-state.ts';

@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { compareReleases, type IrreversibleSetting, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';

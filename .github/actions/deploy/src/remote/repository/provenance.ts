@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { localCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand } from '#compiler/base/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { DeployMarker } from '../../planner/world/machines/observed-machine.ts';

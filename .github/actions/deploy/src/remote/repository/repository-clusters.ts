@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
+import type { ClusterOptions } from '#compiler/base/command-text.ts';
 import { type ClusterLocation, findClusters, repositoryRootOf } from '#compiler/command/find-clusters.ts';
-import type { ClusterOptions } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 

@@ -1,5 +1,5 @@
+import { adviceForGitHub } from '#compiler/base/command-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { adviceForGitHub } from '#compiler/diagnostics/command-text.ts';
 import { secretsIn } from '#compiler/rules/secret-detection.ts';
 import { DeployError } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import ssh2, { type ConnectConfig } from 'ssh2';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import type { SshAccess } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import {
   type HostKey,

@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { normalizeToAscii } from '#compiler/source/file-characters.ts';
 import { DeployError } from '../../base/error.ts';
 import { readSshStrings } from './ssh-string.ts';

@@ -6,7 +6,7 @@ import ssh2, {
   type SignCallback,
   type SigningRequestOptions,
 } from 'ssh2';
-import { adviceForGitHub } from '#compiler/diagnostics/command-text.ts';
+import { adviceForGitHub } from '#compiler/base/command-text.ts';
 import { normalizeToAscii } from '#compiler/source/file-characters.ts';
 import { DeployError } from '../../base/error.ts';
 import { readSshString, readSshStrings } from './ssh-string.ts';

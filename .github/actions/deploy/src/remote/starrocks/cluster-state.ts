@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
+import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { NO_FE_TO_ASK } from '../../planner/world/nodes/frontends-to-ask.ts';

@@ -1,4 +1,4 @@
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import type { StoppedLoad, StoppedView } from '#compiler/health/health-check.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { ReplicaMap, TableReplication } from '../../planner/world/replicas/replica-map.ts';

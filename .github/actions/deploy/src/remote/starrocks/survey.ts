@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
 import { compareReleases, FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { withDeadline } from '../../base/async-limits.ts';

@@ -1,6 +1,7 @@
 /** `start` starts only containers that are stopped. It must not look like a repair of a node that hangs. */
+
+import { anyOf, command, way } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { anyOf, command, way } from '#compiler/health/way-out.ts';
 import { unhealthyNodes } from '../../diagnose/evidence.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import {

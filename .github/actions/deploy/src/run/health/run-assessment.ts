@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { Problem } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
 import {

@@ -1,5 +1,5 @@
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { nullOnDeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';

@@ -1,5 +1,5 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { Diagnosis } from '../../diagnose/diagnosis.ts';
 import { isBalancingSuspended } from '../../planner/rules/releases/upgrade.ts';

@@ -1,5 +1,5 @@
+import { adviceForGitHub, localCommand } from '#compiler/base/command-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { adviceForGitHub, localCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 

@@ -1,6 +1,6 @@
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { capitalize } from '#compiler/base/message-text.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { needsReplicaPlaces, planNeedsReplicas } from '../../planner/plan/replica-needs.ts';
 import {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { feHostsOfLock, whyClusterCannotBeLocked } from '../../planner/world/machines/lock-majority.ts';

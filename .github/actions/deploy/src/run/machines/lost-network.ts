@@ -1,4 +1,4 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { makeProblem, type Problem } from '../../base/error.ts';
 import type { RunState } from '../run-state.ts';
 

@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
 import { type ClusterNode, type ClusterView, type FeNode, isComputeNode } from '../../planner/world/cluster-view.ts';
 import { isRunningOrRestarting } from '../../planner/world/nodes/node-state.ts';

@@ -1,5 +1,5 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { type Advice, anyOf, manualWay } from '#compiler/health/way-out.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { type Advice, anyOf, manualWay } from '#compiler/base/way-out.ts';
 import type { DeployError, Problem } from '../../base/error.ts';
 import type { ClusterView } from '../../planner/world/cluster-view.ts';
 import { isMachineSilent } from '../../planner/world/machines/silent-machine.ts';

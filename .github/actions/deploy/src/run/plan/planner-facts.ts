@@ -1,5 +1,5 @@
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';

@@ -1,5 +1,5 @@
+import { byHand, RUN_AGAIN, way } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { byHand, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';

@@ -1,9 +1,9 @@
 /** Finds out which secrets a run changes, and names them by their environment variables. */
 
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { DEPLOY, type RemedyPlace, way } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { DEPLOY, type RemedyPlace, way } from '#compiler/health/way-out.ts';
 import { nullOnDeployError, type Problem } from '../../base/error.ts';
 import type { PlannerIntent, Verb } from '../../base/verbs.ts';
 import { keepsItsSecrets } from '../../planner/due/now/what-runs-now.ts';

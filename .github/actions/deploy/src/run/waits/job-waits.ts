@@ -1,7 +1,7 @@
 /** Keeps restarts away from the jobs that they would set back, such as schema changes, loads, backups and restores. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import type { Problem } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { stopsWholeCluster } from '../../planner/rules/stop-gates.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { Problem } from '../../base/error.ts';
 import { countBackendsAcceptingTablets } from '../../planner/world/cluster-model.ts';
 import { buildView, type ClusterView, initialRunProgress, isComputeNode } from '../../planner/world/cluster-view.ts';

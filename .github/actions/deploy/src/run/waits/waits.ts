@@ -1,5 +1,5 @@
+import { type Advice, adviceAt, anyOf } from '#compiler/base/way-out.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type Advice, adviceAt, anyOf } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { diagnoseFromLog } from '../../diagnose/diagnose.ts';
 import { adviceOfDiagnosis } from '../../diagnose/diagnosis.ts';

@@ -1,8 +1,8 @@
 /** Reads and writes the approval of the steps that wait for the restart window, and gives the report what is due. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { FREEZE } from '#compiler/contract/restart-window.ts';
-import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { approvalAfterRun, type EffectOnApproval } from '../../planner/due/approval-after-run.ts';

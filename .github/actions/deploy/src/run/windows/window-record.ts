@@ -2,8 +2,9 @@
  * A deploy that leaves steps for the restart window keeps their approval on the FE machines, as a record in the history.
  * A scheduled run finds it there, on GitHub or anywhere else, and only people who may deploy can write it.
  */
+
+import { plural } from '#compiler/base/message-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import type { SavedApproval } from '../../planner/due/due.ts';

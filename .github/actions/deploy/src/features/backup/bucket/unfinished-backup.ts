@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../../base/error.ts';
 import { isTooOldToResume, type StartedSnapshot, type UnfinishedBackup } from '../decide/decide-backup.ts';
 import { isBackupName } from '../decide/manifest.ts';

@@ -1,5 +1,5 @@
-import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { quoteCommand, spellCommand } from '#compiler/base/command-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { backupNamePrefix } from '../../../base/backup-reference.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { ExternalBackupSource } from '../../../remote/repository/external-backups.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { Backup, TableSchema } from './manifest.ts';
 import type { RestorePlan } from './restore-plan.ts';
 import type { RestoreJob } from './restore-record.ts';

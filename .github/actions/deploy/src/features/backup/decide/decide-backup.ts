@@ -1,5 +1,5 @@
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { backupPeriodSeconds, type ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';
 import type { RowCounts } from './compare-table.ts';

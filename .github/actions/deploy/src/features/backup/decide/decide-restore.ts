@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { splitList } from '../../../base/split-list.ts';
 import type { ExistingTables } from '../../../remote/starrocks/databases.ts';

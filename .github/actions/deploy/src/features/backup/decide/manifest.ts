@@ -1,5 +1,5 @@
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { FrontendRow } from '../../../planner/world/nodes/status-rows.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { isUserDatabase } from '../../../remote/starrocks/databases.ts';

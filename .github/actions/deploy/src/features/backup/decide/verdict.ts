@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { makeProblem, type Problem } from '../../../base/error.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import type { ItemResult } from '../../../report/item-result.ts';

@@ -1,4 +1,4 @@
-import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { listDatabases, readDataTables, readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { readGlobalVariables, setGlobalStatement } from '../../../remote/starrocks/settings/global-variables.ts';

@@ -1,5 +1,5 @@
 /** Tells a person how to create a routine load again, so that it goes on where the restored rows end. */
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';

@@ -1,5 +1,5 @@
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { readExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';

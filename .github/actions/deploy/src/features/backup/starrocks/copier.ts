@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';
 import type { BackupProgressRecord } from '../bucket/unfinished-backup.ts';

@@ -1,4 +1,4 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { DeployError } from '../../../base/error.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { type Database, readDataTables } from '../../../remote/starrocks/databases.ts';

@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { foldersToClose } from '../../conditions/open-folders.ts';
 import { type ClusterView, selectedMachines } from '../../world/cluster-view.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';

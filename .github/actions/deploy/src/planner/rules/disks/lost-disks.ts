@@ -1,6 +1,4 @@
-import { DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
-import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
+import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -11,7 +9,9 @@ import {
   waiting,
   way,
   yamlLine,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import { DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '#compiler/contract/cluster-json.ts';
+import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import {
   allBackends,
   type BeNode,

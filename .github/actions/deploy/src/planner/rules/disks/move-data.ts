@@ -1,7 +1,7 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { type Advice, anyOf, DEPLOY, revertKey, singleWay, way, yamlLine } from '#compiler/base/way-out.ts';
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
-import { type Advice, anyOf, DEPLOY, revertKey, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import { waitsForWindow } from '../../due/now/what-runs-now.ts';
 import { backendDataBytes } from '../../world/byte-sizes.ts';
 import {

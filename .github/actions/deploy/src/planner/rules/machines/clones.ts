@@ -1,6 +1,6 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
-import { type Advice, anyOf, byHand, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { shellLine } from '#compiler/base/shell-words.ts';
+import { type Advice, anyOf, byHand, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/base/way-out.ts';
 import { type ClusterView, requestIncludesHost } from '../../world/cluster-view.ts';
 import { isInDeployDir } from '../../world/disks/written-folders.ts';
 import {

@@ -4,9 +4,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { abbreviateList } from '#compiler/base/message-text.ts';
+import { anyOf, byHand, DEPLOY, way, yamlLine } from '#compiler/base/way-out.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { anyOf, byHand, DEPLOY, way, yamlLine } from '#compiler/health/way-out.ts';
 import { type ClusterView, requestIncludesHost, wasNodeNeverDeployed } from '../../world/cluster-view.ts';
 import { FILTER_OBSTACLES } from '../../world/firewall/filter-advice.ts';
 import { isRecordLost, type PacketFilter } from '../../world/firewall/packet-filter.ts';

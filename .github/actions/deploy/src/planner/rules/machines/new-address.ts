@@ -1,4 +1,4 @@
-import { anyOf, byHand, DEPLOY, revertKey, way, yamlLine } from '#compiler/health/way-out.ts';
+import { anyOf, byHand, DEPLOY, revertKey, way, yamlLine } from '#compiler/base/way-out.ts';
 import { type ClusterView, isFrontend, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import {
   backendsStayingAtOldAddress,

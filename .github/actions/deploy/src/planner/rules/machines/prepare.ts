@@ -1,5 +1,5 @@
+import { plural } from '#compiler/base/message-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { takesNewConfLive } from '../../world/by-sql/settings.ts';
 import {

@@ -1,4 +1,4 @@
-import { anyOf, command, manualWay, singleWay, way, worded } from '#compiler/health/way-out.ts';
+import { anyOf, command, manualWay, singleWay, way, worded } from '#compiler/base/way-out.ts';
 import {
   allBackends,
   allFrontends,

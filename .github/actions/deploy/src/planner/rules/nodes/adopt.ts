@@ -1,6 +1,6 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, byHand, manualWay, way, worded } from '#compiler/health/way-out.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, byHand, manualWay, way, worded } from '#compiler/base/way-out.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import {
   type ClusterNode,

@@ -1,4 +1,4 @@
-import { anyOf, command, DEPLOY, manualWay, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
+import { anyOf, command, DEPLOY, manualWay, RUN_AGAIN, way } from '#compiler/base/way-out.ts';
 import {
   type ClusterView,
   type FeNode,

@@ -1,5 +1,4 @@
-import { compareAddresses } from '#compiler/contract/address.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -10,7 +9,8 @@ import {
   RUN_AGAIN,
   revertKey,
   way,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import { compareAddresses } from '#compiler/contract/address.ts';
 import { objectStorageWriteTestOperations } from '../../world/by-sql/reconcilers.ts';
 import {
   allFrontends,

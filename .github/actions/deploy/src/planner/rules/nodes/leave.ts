@@ -1,5 +1,5 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import { anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/base/way-out.ts';
 import { waitsForWindow } from '../../due/now/what-runs-now.ts';
 import {
   allBackends,

@@ -1,4 +1,4 @@
-import { way } from '#compiler/health/way-out.ts';
+import { way } from '#compiler/base/way-out.ts';
 import {
   type ClusterNode,
   type ClusterView,

@@ -1,4 +1,3 @@
-import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import {
   type Advice,
   anyOf,
@@ -10,7 +9,8 @@ import {
   way,
   worded,
   yamlLine,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { explainDrain } from '../../verify/drains.ts';
 import {
   type BeNode,

@@ -1,4 +1,4 @@
-import { type Advice, anyOf, manualWay, way, yamlLine } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, manualWay, way, yamlLine } from '#compiler/base/way-out.ts';
 import { allFrontends, type BeNode, type ClusterView, type FeNode, isFrontend } from '../../world/cluster-view.ts';
 import { describeHungMount, missingMountsOf } from '../../world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../../world/disks/older-copies.ts';

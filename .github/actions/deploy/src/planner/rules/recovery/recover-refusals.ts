@@ -1,4 +1,4 @@
-import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -9,7 +9,7 @@ import {
   waiting,
   way,
   worded,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
 import {

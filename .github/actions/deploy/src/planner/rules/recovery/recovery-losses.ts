@@ -1,6 +1,6 @@
-import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, capitalize, plural } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, byHand, way } from '#compiler/base/way-out.ts';
 import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
-import { type Advice, anyOf, byHand, way } from '#compiler/health/way-out.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import type { ClusterView, FeNode } from '../../world/cluster-view.ts';
 import { runsReleaseAtLeast } from '../../world/operation.ts';

@@ -1,8 +1,8 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, byHand, command, RUN_AGAIN, singleWay, waiting, way } from '#compiler/base/way-out.ts';
 import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
-import { type Advice, anyOf, byHand, command, RUN_AGAIN, singleWay, waiting, way } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../../base/error.ts';
 import { backendDataBytes } from '../../world/byte-sizes.ts';
 import {

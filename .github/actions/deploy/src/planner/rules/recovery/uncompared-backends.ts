@@ -1,5 +1,5 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { DEPLOY, way } from '#compiler/health/way-out.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
+import { DEPLOY, way } from '#compiler/base/way-out.ts';
 import { type BeNode, type ClusterView, isComputeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import { memberEndpoint } from '../../world/nodes/member-rows.ts';
 import { clusterIdOf } from '../../world/nodes/node-state.ts';

@@ -8,7 +8,7 @@ import {
   way,
   worded,
   yamlKey,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
 import { isTaggedByStarRocks, releaseClaimedByTag } from '#compiler/releases/image-names.ts';
 import { compareReleases, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';

@@ -1,4 +1,4 @@
-import { anyOf, DEPLOY, way } from '#compiler/health/way-out.ts';
+import { anyOf, DEPLOY, way } from '#compiler/base/way-out.ts';
 import { releaseClaimedByTag } from '#compiler/releases/image-names.ts';
 import {
   type BeNode,

@@ -1,4 +1,4 @@
-import { type Advice, DEPLOY, way, yamlLine } from '#compiler/health/way-out.ts';
+import { type Advice, DEPLOY, way, yamlLine } from '#compiler/base/way-out.ts';
 import type { ClusterView, FeNode, MetadataCheckpointPhase } from '../../world/cluster-view.ts';
 import type { Operation } from '../../world/operation.ts';
 import type { PlannerDecision } from '../../world/step.ts';

@@ -1,5 +1,5 @@
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList, joinWithAnd } from '#compiler/base/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -12,7 +12,7 @@ import {
   worded,
   yamlKey,
   yamlLine,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, isOverruled } from '#compiler/releases/upgrade-path.ts';
 import { type ClusterNode, type ClusterView, type FeNode, frontendRoleDiffers } from '../../world/cluster-view.ts';

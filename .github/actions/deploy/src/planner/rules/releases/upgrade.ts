@@ -1,5 +1,5 @@
+import { type Advice, anyOf, DEPLOY, way } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type Advice, anyOf, DEPLOY, way } from '#compiler/health/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import {

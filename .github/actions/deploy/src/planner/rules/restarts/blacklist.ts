@@ -1,5 +1,5 @@
-import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { mapKnown } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import {
   allBackends,

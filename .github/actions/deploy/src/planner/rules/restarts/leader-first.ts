@@ -1,4 +1,4 @@
-import { anyOf, command, singleWay, way } from '#compiler/health/way-out.ts';
+import { anyOf, command, singleWay, way } from '#compiler/base/way-out.ts';
 import { allFrontends, type ClusterView, type FeNode } from '../../world/cluster-view.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
 import { isBetweenExits, isCrashLooping, isDown, wasRestartedOften } from '../../world/nodes/node-state.ts';

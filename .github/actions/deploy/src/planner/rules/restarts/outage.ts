@@ -1,6 +1,6 @@
-import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, DEPLOY, manualWay, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
+import { mapKnown } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, DEPLOY, manualWay, singleWay, way, yamlLine } from '#compiler/base/way-out.ts';
 import {
   type BeNode,
   type ClusterNode,

@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import {
   type ClusterNode,
   type ClusterView,

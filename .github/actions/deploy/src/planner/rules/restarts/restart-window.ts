@@ -1,4 +1,4 @@
-import { type Advice, anyOf, command, waiting, way } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, command, waiting, way } from '#compiler/base/way-out.ts';
 import { waitsForWindow } from '../../due/now/what-runs-now.ts';
 import { frontendRoleDiffers, isSelectedAndReachable, needsNewContainerDefinition } from '../../world/cluster-view.ts';
 import { stopProblem } from '../../world/refusal.ts';

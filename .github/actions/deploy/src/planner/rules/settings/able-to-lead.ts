@@ -1,6 +1,6 @@
 /** No run gives a follower a value with which it cannot lead, or stops the leader while a follower has such a value. */
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, revertKey, way } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, revertKey, way } from '#compiler/base/way-out.ts';
 import { isAtLeast } from '#compiler/releases/release-table.ts';
 import {
   allFrontends,

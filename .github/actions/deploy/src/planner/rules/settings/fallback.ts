@@ -3,8 +3,8 @@
  * why it cannot. So each FE's machine keeps the definition that a rollout replaces. If the FEs then exit instead of
  * leading, all of them fall back to it. The old leader alone would not do, because it may lose every election.
  */
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { DEPLOY, way, worded } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { DEPLOY, way, worded } from '#compiler/base/way-out.ts';
 import { openRunsOf } from '../../verify/unfinished-runs.ts';
 import { type ClusterView, type FeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';

@@ -1,5 +1,5 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, DEPLOY, type RemedyPhrase, way } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, DEPLOY, type RemedyPhrase, way } from '#compiler/base/way-out.ts';
 import { type ClusterView, type FeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import { isCrashLooping, isFrontendWithoutMetadata } from '../../world/nodes/node-state.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';

@@ -1,5 +1,5 @@
+import { command, type RemedyPhrase, way } from '#compiler/base/way-out.ts';
 import { APP_ENV_FILE_NAME, type CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { command, type RemedyPhrase, way } from '#compiler/health/way-out.ts';
 import { HIDDEN_VALUE } from '#compiler/rules/secret-detection.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from '../../world/by-sql/reconciler-types.ts';
 import {

@@ -6,8 +6,9 @@
  *   table, view and catalog on which the user has no privilege.
  * - user_admin. Reading the users, roles and grants of others needs the privilege GRANT, which no other role has.
  */
+
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 
 export const BACKUP_ROLES = ['db_admin', 'user_admin'] as const;
 

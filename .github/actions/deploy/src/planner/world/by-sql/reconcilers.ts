@@ -1,6 +1,6 @@
+import { abbreviateList, joinWithAnd } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { endpointPropertyOf, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
-import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { updateBackendRow, updateClusterRows } from '../build-world.ts';

@@ -1,5 +1,5 @@
 /** Gives the existing tables the replicas that cluster.yaml has begun to ask for. */
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { backendDataBytes } from '../byte-sizes.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';

@@ -1,5 +1,5 @@
+import { type RemedyPhrase, revertKey } from '#compiler/base/way-out.ts';
 import type { BeService, FeService } from '#compiler/contract/cluster-json.ts';
-import { type RemedyPhrase, revertKey } from '#compiler/health/way-out.ts';
 import type { ClusterNode } from '../cluster-view.ts';
 import type { ObservedMachine } from '../machines/observed-machine.ts';
 import { dataFoldersOf, undeclaredStorageFolders } from '../nodes/placement.ts';

@@ -1,5 +1,5 @@
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
-import { type Advice, anyOf, byHand, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
+import { type Advice, anyOf, byHand, RUN_AGAIN, way } from '#compiler/base/way-out.ts';
 import type { ClusterNode } from '../cluster-view.ts';
 import { misplacedFoldersOf } from '../nodes/node-state.ts';
 import { serviceStateFolder } from '../nodes/placement.ts';

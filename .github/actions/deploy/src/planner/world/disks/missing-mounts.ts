@@ -1,7 +1,7 @@
 /** Says whether a node's machine has all that its container mounts. Health checks, diagnoses, `doctor` and plans ask here. */
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { manualWay } from '#compiler/base/way-out.ts';
 import type { MissingMount } from '#compiler/health/health-check.ts';
-import { manualWay } from '#compiler/health/way-out.ts';
 import type { ClusterNode } from '../cluster-view.ts';
 import { isComputeService } from '../nodes/placement.ts';
 import { isInDeployDir } from './written-folders.ts';

@@ -1,5 +1,5 @@
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
-import { type Advice, anyOf, byHand, command, way } from '#compiler/health/way-out.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
+import { type Advice, anyOf, byHand, command, way } from '#compiler/base/way-out.ts';
 import type { ClusterNode } from '../cluster-view.ts';
 import { isDown, olderFolderOf } from '../nodes/node-state.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from '../refusal.ts';

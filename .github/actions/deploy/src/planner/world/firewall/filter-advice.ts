@@ -1,5 +1,5 @@
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import type { FilterObstacle, PortCaller } from './packet-filter.ts';
 

@@ -1,9 +1,9 @@
 /** Says which packet filter each machine shall have now. The rules, `diagnose` and the reports all read it. */
 
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isInRange } from '#compiler/contract/network.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { declaredMemberAddresses, type PortWithoutLogin, portsWithoutLogin } from '#compiler/firewall/filter-rules.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import {

@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { allBackends, allFrontends } from '../cluster-view.ts';
 import { whyNodeDoesNotCount } from '../health/cluster-health.ts';

@@ -1,5 +1,5 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { parseStarRocksByteSize } from '../byte-sizes.ts';
 import {
   allBackends,

@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { allBackends, type BeNode, type ClusterView, unhealthyTabletBaseline } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { isShownAlive } from '../nodes/member-state.ts';

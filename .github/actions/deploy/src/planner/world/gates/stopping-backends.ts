@@ -1,5 +1,5 @@
+import { abbreviateList, joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import {
   allBackends,
   allFrontends,

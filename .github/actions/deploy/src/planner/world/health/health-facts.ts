@@ -1,7 +1,7 @@
 /** Picks from the observed world the facts that the health checks read. */
 
+import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import {
   type ClusterFacts,
   DOES_NOT_APPLY,

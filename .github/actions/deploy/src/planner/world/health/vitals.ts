@@ -1,6 +1,6 @@
 /** Works out which facts a run has to read of running nodes for the health checks, and what their settings show. */
 
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { MANY_CONNECTIONS_OF_A_USER } from '#compiler/health/frontend-checks.ts';
 import { DOES_NOT_APPLY, type NodeFacts, sampleValue } from '#compiler/health/health-check.ts';

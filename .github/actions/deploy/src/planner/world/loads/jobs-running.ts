@@ -1,4 +1,4 @@
-import { anyOf, DEPLOY, waiting, way, yamlKey, yamlLine } from '#compiler/health/way-out.ts';
+import { anyOf, DEPLOY, waiting, way, yamlKey, yamlLine } from '#compiler/base/way-out.ts';
 import type { Refusal } from '../refusal.ts';
 
 /** The refusal of a restart that would interrupt jobs. @param jobs names them, such as `1 backup, 2 loads` */

@@ -1,6 +1,6 @@
 /** The jobs that write into tables by themselves. "Load" means any of them. */
-import { type KnownOrUnknown, knownValue, mapKnown } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { type KnownOrUnknown, knownValue, mapKnown } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { PlannerIntent } from '../../../base/verbs.ts';
 import type { ClusterStatusRows } from '../nodes/status-rows.ts';
 

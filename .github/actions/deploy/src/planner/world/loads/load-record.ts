@@ -1,5 +1,5 @@
 /** The record of the loads that ran before a run stopped nodes. Each FE machine has a copy in `state/fe/loads`. */
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import type { FeState } from '../disks/node-data.ts';
 import { memoize } from '../memoize.ts';

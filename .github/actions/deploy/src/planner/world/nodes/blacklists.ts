@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { ObservedMachine } from '../machines/observed-machine.ts';
 import { type BlacklistEntry, isNodeResponding, nodeKey, type World } from '../world.ts';
 import { mayFrontendBeMember, mayFrontendRun } from './member-state.ts';

@@ -1,5 +1,5 @@
+import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { ObservedMachine } from '../machines/observed-machine.ts';
 import { type FormerMetadata, findReachedMachine, type World } from '../world.ts';
 import { hasNodes } from './frontends-to-ask.ts';

@@ -1,6 +1,6 @@
+import { unknownWithCause } from '#compiler/base/known-or-unknown.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import type { ObservedMachine } from '../machines/observed-machine.ts';
 import { findReachedMachine, reachedMachines, type World } from '../world.ts';
 import { isProxyOrMonitoringService } from './placement.ts';

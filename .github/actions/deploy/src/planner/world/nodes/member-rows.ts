@@ -1,5 +1,5 @@
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { memoize } from '../memoize.ts';
 import type { World } from '../world.ts';

@@ -1,5 +1,4 @@
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import {
   type Advice,
   adviceAt,
@@ -13,7 +12,8 @@ import {
   revertKey,
   way,
   worded,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
   allFrontends,
   type BeNode,

@@ -1,4 +1,4 @@
-import { type RemedyPhrase, revertKey } from '#compiler/health/way-out.ts';
+import { type RemedyPhrase, revertKey } from '#compiler/base/way-out.ts';
 import { type BePortName, type FePortName, fePortNames } from '#compiler/ports/names.ts';
 
 type PortName = FePortName | BePortName;

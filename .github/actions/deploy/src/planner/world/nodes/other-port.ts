@@ -1,6 +1,6 @@
 /** All FEs share one edit_log_port. A deploy, `drop` and `diagnose` take the way back to that from this file. */
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, byHand, command, manualWay, waiting, way } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, byHand, command, manualWay, waiting, way } from '#compiler/base/way-out.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
 import { whyNoQuorumCanDrop } from '../gates/frontend-majority.ts';
 import { memberEndpoint } from './member-rows.ts';

@@ -1,3 +1,4 @@
+import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type {
   AuxiliaryService,
@@ -7,7 +8,6 @@ import type {
   FeService,
   ServiceName,
 } from '#compiler/contract/cluster-json.ts';
-import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/service-kinds.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import type { Container } from '../machines/observed-machine.ts';

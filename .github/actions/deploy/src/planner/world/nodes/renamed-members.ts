@@ -1,6 +1,5 @@
 /** Matches the rows of nodes that StarRocks knows under another name than cluster.yaml does. */
-import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+
 import {
   type Advice,
   anyOf,
@@ -11,7 +10,9 @@ import {
   type RemedyPhrase,
   RUN_AGAIN,
   way,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
   allFrontends,
   type BeNode,

@@ -1,4 +1,4 @@
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import type { BackupRole } from '../by-sql/backup-roles.ts';
 import type { DrainFacts } from '../replicas/drain-facts.ts';
 

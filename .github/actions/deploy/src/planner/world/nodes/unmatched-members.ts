@@ -1,6 +1,6 @@
+import { plural } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, byHand, DEPLOY, singleWay, way, yamlLine } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, byHand, DEPLOY, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import {
   allFrontends,
   type ClusterNode,

@@ -1,5 +1,5 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, RUN_AGAIN, way, worded, yamlLine } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, RUN_AGAIN, way, worded, yamlLine } from '#compiler/base/way-out.ts';
 import { allBackends, type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
 import { findMisplacedData } from '../disks/misplaced-data.ts';
 import { findOlderCopy } from '../disks/older-copies.ts';

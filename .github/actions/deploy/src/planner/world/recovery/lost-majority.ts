@@ -1,6 +1,4 @@
-import { compareAddresses } from '#compiler/contract/address.ts';
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -12,7 +10,9 @@ import {
   way,
   worded,
   yamlLine,
-} from '#compiler/health/way-out.ts';
+} from '#compiler/base/way-out.ts';
+import { compareAddresses } from '#compiler/contract/address.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { describeMissingLeader } from '../nodes/frontends-to-ask.ts';
 import { adviceToFindMetadata, adviceToRestoreCluster, replaceGoneMachine } from '../nodes/node-advice.ts';

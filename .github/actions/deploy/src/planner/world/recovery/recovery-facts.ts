@@ -1,5 +1,5 @@
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { allBackends, allFrontends, type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
 import { formerAddress, formerVariable } from '../machines/moved-machines.ts';
 import { isServing } from '../nodes/node-state.ts';

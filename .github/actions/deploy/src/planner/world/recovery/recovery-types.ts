@@ -1,4 +1,4 @@
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import type { FrontendRow } from '../nodes/status-rows.ts';
 
 /** The facts that only `recover` reads. */

@@ -4,7 +4,7 @@
  * The leader writes the journal, and any FE may write an image. StarRocks records neither release, so we work it out
  * from the leader's release, from the records of earlier runs, and from the metadata copies of earlier release changes.
  */
-import { type Advice, anyOf, DEPLOY, type RemedyPhrase, way, worded } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, DEPLOY, type RemedyPhrase, way, worded } from '#compiler/base/way-out.ts';
 import { compareReleases, isAtLeast } from '#compiler/releases/release-table.ts';
 import { isOverruled, metadataObstacle, type VersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';

@@ -1,5 +1,5 @@
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import {
   allBackends,
   type BeNode,

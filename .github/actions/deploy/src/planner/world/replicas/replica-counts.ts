@@ -1,7 +1,8 @@
 /** Changes of the number of replicas: in cluster.yaml, and in the tables that exist. */
+
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { escapeControlCharacters } from '../../../base/safe-text/visible.ts';

@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, knownValue, mapKnown } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, mapKnown } from '#compiler/base/known-or-unknown.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { memoize } from '../memoize.ts';
 

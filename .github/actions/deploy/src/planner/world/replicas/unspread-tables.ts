@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { allBackends, type ClusterView, holdsNoTablets } from '../cluster-view.ts';
 import {

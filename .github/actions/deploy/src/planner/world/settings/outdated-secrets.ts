@@ -1,7 +1,7 @@
 /** A secret is outdated if an earlier run has replaced the value that this run finds in its environment. */
-import { adviceForGitHub } from '#compiler/diagnostics/command-text.ts';
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, byHand, command, type RemedyPlace, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
+import { adviceForGitHub } from '#compiler/base/command-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, anyOf, byHand, command, type RemedyPlace, RUN_AGAIN, way } from '#compiler/base/way-out.ts';
 import type { StorageVolume } from '../nodes/status-rows.ts';
 
 /** Returns each environment variable that holds a key of a bucket once, from that bucket's `secrets` in cluster.yaml. */

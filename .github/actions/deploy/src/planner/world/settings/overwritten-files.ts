@@ -1,5 +1,5 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, way } from '#compiler/health/way-out.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type Advice, way } from '#compiler/base/way-out.ts';
 import type { ClusterNode } from '../cluster-view.ts';
 import { RUN_DEPLOY } from '../nodes/node-advice.ts';
 import { isDown } from '../nodes/node-state.ts';

@@ -1,6 +1,6 @@
+import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES, settingDefault } from '#compiler/releases/live-settings.ts';
 import { isCompilerOwnedKey } from '#compiler/rules/conf.ts';

@@ -1,4 +1,4 @@
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { minifyScript } from '../../../base/shell-text.ts';
 import { type MachineChange, SYSCTL_FILE } from '../../../planner/conditions/condition.ts';
 import makeChangeScript from './make-change.sh';

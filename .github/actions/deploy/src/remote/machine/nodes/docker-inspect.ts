@@ -1,4 +1,4 @@
-import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import {
   type Container,
   type DockerFault,

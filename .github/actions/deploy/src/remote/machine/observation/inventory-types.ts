@@ -1,4 +1,4 @@
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 
 /** The StarRocks processes and the basic facts of one machine, read over SSH. */
 export interface MachineInventory {

@@ -1,5 +1,5 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
 import { DeployError } from '../../../base/error.ts';
 import { execOnce } from '../../ssh/connection-pool.ts';

@@ -1,4 +1,4 @@
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { LIST_DISKS_COMMAND, parseDataDisks } from '../../../planner/conditions/disks.ts';
 
 /** Facts about a machine that the `init` command uses to propose defaults for a new cluster.yaml. */

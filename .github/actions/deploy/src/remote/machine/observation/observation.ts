@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { BeService, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../../base/error.ts';
 import { minifyScript } from '../../../base/shell-text.ts';
 import { sudoersLine } from '../../../base/user-name-text.ts';

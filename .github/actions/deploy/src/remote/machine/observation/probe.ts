@@ -1,6 +1,6 @@
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../../base/error.ts';
 import { createLogMasker, type LogMasker } from '../../../base/safe-text/mask-logs.ts';
 import { minifyScript } from '../../../base/shell-text.ts';

@@ -1,5 +1,5 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
 import { dockerLimitSeconds } from './observation.ts';

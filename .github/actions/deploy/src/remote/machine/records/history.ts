@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { withDeadline } from '../../../base/async-limits.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { StreamingConnection } from '../../ssh/connection.ts';

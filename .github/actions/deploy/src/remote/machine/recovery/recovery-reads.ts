@@ -1,5 +1,5 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { BeNode, ClusterNode, FeNode } from '../../../planner/world/cluster-view.ts';
 import { dataFoldersOf } from '../../../planner/world/nodes/placement.ts';
 import type { ExecResult } from '../../ssh/connection.ts';

@@ -1,6 +1,6 @@
 import { PassThrough, Readable, Writable } from 'node:stream';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../../base/error.ts';
 import { minifyScript } from '../../../base/shell-text.ts';
 import type { StreamingConnection } from '../../ssh/connection.ts';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
 import { DeployError } from '../../../base/error.ts';
 import { runProgram } from '../../../base/run-program.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Transform, type Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { minifyScript } from '../../../base/shell-text.ts';
 import type { StreamedCommand, StreamingConnection } from '../../ssh/connection.ts';
 import attachedScript from './attached.sh';

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type KnownOrUnknown, knownValue, unknownWithCause } from '#compiler/base/known-or-unknown.ts';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { Semaphore, withDeadline } from '../../../base/async-limits.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import { sshForwardingDisabledError } from '../../../planner/conditions/network.ts';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { createLogMasker } from '../../../base/safe-text/mask-logs.ts';
 import { minifyScript } from '../../../base/shell-text.ts';
 import type { LockOwner, ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { quoteCommand } from '#compiler/base/command-text.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
 import { ImageSender } from '../releases/send-image.ts';

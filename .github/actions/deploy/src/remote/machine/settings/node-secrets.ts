@@ -3,8 +3,9 @@
  * values, newest first, in format 1: `STARROCKS_HA_REPLACED_1=VARIABLE:SALT:HASH …`. VARIABLE is the environment variable
  * that brought the newer value, so a commit that has named another variable can be reverted.
  */
+
+import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../../base/error.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { newSalt, REMEMBERED_SECRETS, slowHash } from '../../../base/safe-text/secret-hash.ts';

@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { deployMarkerOfOtherCluster } from '../../../planner/world/nodes/unmatched-members.ts';

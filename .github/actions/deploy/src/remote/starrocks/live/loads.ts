@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, mapKnown, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, mapKnown, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import {
   canListLoads,

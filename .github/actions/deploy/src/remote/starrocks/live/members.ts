@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
 import { isRootPasswordUndecided } from '../../../planner/world/by-sql/root-password.ts';

@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { AuxiliaryService, BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
 import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/machines/virtual-ip.ts';
 import { servicePlacementsOf } from '../../../planner/world/nodes/placement.ts';

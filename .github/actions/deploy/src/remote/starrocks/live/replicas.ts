@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { hasTabletsToDrain } from '../../../planner/world/nodes/member-rows.ts';
 import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows.ts';
 import type { MetadataGap } from '../../../planner/world/recovery/recovery-types.ts';

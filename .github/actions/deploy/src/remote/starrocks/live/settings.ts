@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { hasUpgradeOverrides } from '../../../planner/world/disks/node-data.ts';
 import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/nodes/placement.ts';

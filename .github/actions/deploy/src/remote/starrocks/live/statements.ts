@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import type { RaiseReplicasStatement } from '../../../planner/world/by-sql/table-replicas.ts';

@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
 import { healthMetricNames } from '#compiler/health/health-checks.ts';
 import { type BeNode, type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';

@@ -1,6 +1,7 @@
 /** Reads the rows of information_schema.routine_load_jobs. */
+
+import { plural } from '#compiler/base/message-text.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
 import type { StoppedLoad } from '#compiler/health/health-check.ts';
 import { STALLED_LOAD_MINUTES } from '#compiler/health/load-check.ts';
 import { sqlName } from '../../../base/sql-name.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import { DeployError } from '../../../base/error.ts';
 import { jobsRunningProblem } from '../../../planner/world/loads/jobs-running.ts';

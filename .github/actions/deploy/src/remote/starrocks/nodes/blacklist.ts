@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
 import type { BlacklistEntry } from '../../../planner/world/world.ts';

@@ -1,5 +1,5 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { hostPort } from '#compiler/contract/address.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { isMachineAddress } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../../base/error.ts';
 import {

@@ -11,7 +11,7 @@ import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DEPLOY, way } from '#compiler/health/way-out.ts';
+import { DEPLOY, way } from '#compiler/base/way-out.ts';
 import { DeployError } from '../../../base/error.ts';
 import { leaderRow } from '../../../planner/world/nodes/member-rows.ts';
 import type { FrontendRow } from '../../../planner/world/nodes/status-rows.ts';

@@ -1,4 +1,4 @@
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { UserConnections } from '#compiler/health/health-check.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { ROOT_USER } from '../../../planner/world/nodes/placement.ts';

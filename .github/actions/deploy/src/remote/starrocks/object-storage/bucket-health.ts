@@ -1,4 +1,4 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd } from '#compiler/base/message-text.ts';
 import type { BucketFacts } from '#compiler/health/health-check.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { StorageVolume } from '../../../planner/world/nodes/status-rows.ts';

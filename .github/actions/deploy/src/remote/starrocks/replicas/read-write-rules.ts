@@ -1,4 +1,4 @@
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { qualifiedTableName, type TableReplication } from '../../../planner/world/replicas/replica-map.ts';
 import { UNSEEN_WRITE_RULES, WRITE_QUORUMS, type WriteRules } from '../../../planner/world/replicas/write-rules.ts';

@@ -1,4 +1,4 @@
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { DeployError, type Problem } from '../../../base/error.ts';
 import { redactText } from '../../../base/safe-text/redact.ts';
 

@@ -1,4 +1,4 @@
-import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { qualifiedTableName, type ReplicaMap, type TabletGroup } from '../../../planner/world/replicas/replica-map.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
 import { isTableOfUser, type LeaderConnections, queryEachTable } from './each-table.ts';

@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { TabletTotals } from '../../../planner/world/replicas/replica-map.ts';
 import { sanitizeNumericId } from '../replicas/replicas.ts';
 import type { SqlConnection } from '../session/client.ts';

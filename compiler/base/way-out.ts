@@ -1,8 +1,8 @@
 /** Ways out of a trouble as values, from which refusals, diagnoses and health checks write their hints. */
 
 import type { ServiceName } from '../contract/cluster-json.ts';
-import { quoteCommand } from '../diagnostics/command-text.ts';
-import { capitalize } from '../diagnostics/message-text.ts';
+import { quoteCommand } from './command-text.ts';
+import { capitalize } from './message-text.ts';
 
 /** A machine, or one node on it. Without `host`, a remedy is for the place of the trouble, or for the whole cluster. */
 export interface RemedyPlace {

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Command, Option } from 'commander';
-import { localCommand, npmScriptCall } from '../diagnostics/command-text.ts';
-import { nearestMatch } from '../diagnostics/nearest.ts';
+import { localCommand, npmScriptCall } from '#compiler/base/command-text.ts';
+import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 
 /**
  * Without `--` before them, npm 10 and 11 keep flags for themselves: `npm run deploy --dry-run` starts the program
